@@ -159,6 +159,17 @@ t.test('leaves the rollouts of keys that the folder does not manage', async (t) 
   t.strictSame((await states()).map((state: string) => state === 'aborted'), [false, false])
 })
 
+t.test('leaves the rollout of an unmanaged tenant, also with --delete', async (t) => {
+  const { fleet, held, states } = await company(3600)
+  await held({ 'prod/web': { A: 2, B: 1 } })
+  const folder = withFiles(tempDir(t), {
+    '_tenant.yaml': 'shared: [env]\nunmanaged: {tenants: [prod]}', 'env.json': '{"MODE":"old"}', 'dev/env.json': '{"A":1}',
+  })
+  const { ended } = start(t, ['apply', folder, fleet.tenant, '--delete', '--yes'], { CHANGEWELL_URL: node.url })
+  t.match(succeeded(await ended).stdout, 'Nothing to do.')
+  t.strictSame(await states(), ['paused'])
+})
+
 t.test('jobs that start together all succeed', async (t) => {
   const { merge, value } = await company()
   const commits = [{ dev: { A: 2 }, new: { A: 1 } }, { dev: { A: 2 }, new: { A: 1 }, 'prod/web': { A: 2 } }]

@@ -206,3 +206,54 @@ test('does not replace a schema that another client sets between the plan and th
   await node.put('/tenants/ten/collections/web/schemas/data', { schema: { title: 'theirs' } })
   await t.rejects(sendPlan(send, changes, { folder, dryRun: false, message: undefined }), { code: 'PLAN_OUTDATED' })
 })
+
+test('lets two folders share a tenant, and keeps the place of locks', async (t) => {
+  const ours = withFiles(tempDir(t), {
+    '_tenant.yaml': 'shared: [web]\nunmanaged: {tenants: [locks], collections: [flags]}',
+    'web.yaml': 'a: 1\nb: 1',
+    'canary/_tenant.yaml': 'ring: true',
+    'dev/web.yaml': '{}',
+  })
+  const theirs = withFiles(tempDir(t), {
+    '_tenant.yaml': 'shared: [flags]\nunmanaged: {tenants: [canary, dev], collections: [web]}',
+    'flags.yaml': 'dark: true',
+    'locks/eu/jobs.yaml': '{}',
+  })
+  for (const folder of [ours, theirs]) matches(t, await changewell('apply', folder, 'both', '--delete'), { code: 0 })
+  const stage = { tenant: 'both/canary', collection: 'flags' }
+  await node.post('/imports', { changes: [{ type: 'collection-create', ...stage }, { ...stage, key: 'dark', data: false }] })
+  matches(t, await changewell('apply', ours, 'both', '--check'), { code: 0 })
+  await node.post('/tenants/both%2Fdev/collections', { name: 'flags' })
+  withFiles(ours, { 'web.yaml': 'a: 2\nb: 1' })
+  matches(t, JSON.parse((await changewell('apply', ours, 'both', '--delete', '--yes', '--json')).stdout), {
+    changes: [{ key: 'a' }, { type: 'collection-delete', tenant: 'both/dev', collection: 'flags' }],
+    reach: [{ reaches: ['both/canary', 'both/dev', 'both/locks', 'both/locks/eu'] }],
+  })
+})
+
+test('rejects an invalid list of unmanaged names, and files for them', async (t) => {
+  const folder = withFiles(tempDir(t), {
+    '_tenant.yaml': 'unmanaged:\n  tenants: [a, b/c]\n  collections: [web]\n  keys: [x]',
+    'web.yaml': '{}',
+    'a/web.yaml': '{}',
+    'b/_tenant.yaml': 'unmanaged: [c]',
+  })
+  const { message } = await readFolder(folder, 'acme').then(() => new Error(), (error: Error) => error)
+  matches(t, message.replaceAll(`${folder}/`, '').split('\n').slice(1), [
+    /^_tenant\.yaml:2: the name "b\/c" must not contain a slash/, /^_tenant\.yaml:4: "unmanaged" must have lists/,
+    /^web\.yaml: the collection "web" is listed as unmanaged/, /^a: the tenant acme\/a is listed as unmanaged/,
+    /^b\/_tenant\.yaml:1: "unmanaged" must have lists/,
+  ])
+})
+
+test('deletes no tenant for an empty subfolder, and names hidden .env files', async (t) => {
+  const hidden = { '.env': 'A=1', 'dev/.env.production': 'A=1', '.env.example': 'A=', '.gitlab-ci.yml': '{}' }
+  const folder = withFiles(tempDir(t), { ...example, ...hidden, 'teams/pay/web.yaml': 'a: 1' })
+  const { stderr } = await changewell('apply', folder, 'module')
+  t.match(stderr, `hidden files are ignored: ${folder}/.env, ${folder}/dev/.env.production. To apply one`)
+  rmSync(join(folder, 'teams/pay/web.yaml'))
+  const merge = ['apply', folder, 'module', '--delete', '--yes']
+  matches(t, await changewell(...merge), { code: 1, stderr: /teams\/pay is empty, .* so the tenant module\/teams\/pay would be deleted/ })
+  renameSync(join(folder, 'teams/pay'), join(folder, 'teams/unused'))
+  matches(t, await changewell(...merge), { code: 0, stdout: /^- module\/teams\/pay\/$/m })
+})

@@ -1,10 +1,24 @@
 import { basename, join, relative, sep } from 'node:path'
-import { parentOf } from '../../../model/names.ts'
+import { shortList } from '../../../lib/amounts.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
+import { isWithin, parentOf } from '../../../model/names.ts'
 import { nameOf } from '../api/item.ts'
-import { stemsOf } from './file-names.ts'
+import { nameOfStem, stemsOf } from './file-names.ts'
 import { isRemoval, type Plan } from './plan.ts'
 import type { Folder } from './read-folder.ts'
 import { intendedTenant } from './tenant-file.ts'
+
+/** Names the ignored files that are probably configuration. */
+export function ignoredWarnings ({ ignored, hidden }: Folder): string[] {
+  const unknown = ignored.filter((file) => /\.\w+$/.test(file) && !/\.(md|txt)$/i.test(file))
+  // Other hidden files, such as .gitlab-ci.yml, belong to tools.
+  const variables = hidden.filter((file) => /^\.env(\.|$)/i.test(basename(file)) && !/\.(example|sample|template)$/i.test(file))
+  const advice = 'To apply one, name it after its collection, such as web.env or production/web.env'
+  return [
+    ...unknown.length > 0 ? [`files with an unknown format are ignored: ${shortList(unknown)}`] : [],
+    ...variables.length > 0 ? [`hidden files are ignored: ${shortList(variables)}. ${advice}`] : [],
+  ].map(escapeLine)
+}
 
 /** Returns why a folder is probably not meant for its tenant, or null. */
 export async function placeDoubt ({ path, top, tree }: Folder): Promise<string | null> {
@@ -22,10 +36,16 @@ export async function placeDoubt ({ path, top, tree }: Folder): Promise<string |
 
 /** Returns why the deletions of a plan are probably a mistake, or null. */
 export function deletionDoubt (plan: Plan, folder: Folder): string | null {
-  const { path, top, tree, ignored } = folder
+  const { path, top, tree, ignored, empty } = folder
   const removals = plan.changes.filter(isRemoval)
   if (removals.length === 0) return null
   if ([...tree.values()].every(({ size }) => size === 0)) return `${path} contains no collection`
+  // Git removes a folder with its last file, but leaves an empty one for a submodule.
+  for (const subfolder of empty) {
+    const tenant = [top, ...relative(path, subfolder).normalize('NFC').split(sep).map(nameOfStem)].join('/')
+    if (!removals.some((change) => isWithin(change.tenant, tenant))) continue
+    return `${subfolder} is empty, like a submodule that is not checked out, so the tenant ${tenant} would be deleted`
+  }
   if (removals.length > plan.common) return `${path} lacks more than half of ${top}`
   const hidden = ignored.find((file) => basename(file).startsWith('_tenant.'))
   if (hidden !== undefined && removals.some(({ type }) => type === 'collection-update')) {

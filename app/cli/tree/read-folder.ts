@@ -10,6 +10,7 @@ import { nameOfStem, stemOfFile, tenantStem } from './file-names.ts'
 import { SourceFile } from './source-file.ts'
 import { emptySettings, parseSettings, type TenantSettings } from './tenant-file.ts'
 import { emptyCollection, Tree, type Collections } from './tree.ts'
+import { Unmanaged } from './unmanaged.ts'
 
 export interface Folder {
   path: string
@@ -20,6 +21,11 @@ export interface Folder {
   sources: Map<string, TenantSource>
   /** Files in other formats, without hidden ones. */
   ignored: string[]
+  /** Hidden files and folders. */
+  hidden: string[]
+  /** Folders without content. */
+  empty: string[]
+  unmanaged: Unmanaged
 }
 
 export interface TenantSource {
@@ -37,6 +43,8 @@ interface Directory {
   children: Map<string, Directory>
 }
 
+const contradiction = `is listed as unmanaged. Remove its files, or remove its name from the file ${tenantStem}.`
+
 /**
  * Reads a folder as the tenant `top`.
  *
@@ -46,8 +54,10 @@ export async function readFolder (path: string, top: string): Promise<Folder> {
   if (!(await stat(path)).isDirectory()) {
     throw new ExplainedError(`${path} is not a folder. To write one file to a collection, use: changewell import`, 2)
   }
-  const { files } = listFolder(path)
-  const reader = new Reader({ path, top, tree: new Tree(), sources: new Map(), ignored: files.filter(isTextFile) })
+  const { files, hidden, empty } = listFolder(path)
+  const reader = new Reader({
+    path, top, tree: new Tree(), sources: new Map(), ignored: files.filter(isTextFile), hidden, empty, unmanaged: new Unmanaged(),
+  })
   await reader.readTenant(top, directoryOf(path, files.filter((file) => !isTextFile(file))))
   if (reader.faults.length === 0) return reader.folder
   throw new ExplainedError(`nothing was written, because the files have errors:\n${reader.faults.join('\n')}`)
@@ -77,10 +87,11 @@ class Reader {
   }
 
   async readTenant (tenant: string, { path, files, children }: Directory): Promise<void> {
-    const { tree, sources } = this.folder
+    const { tree, sources, unmanaged } = this.folder
     const fault = validateTenantName(tenant)
     if (fault !== null) return this.#fail(path, `the tenant ${JSON.stringify(tenant)} ${fault}.`)
     if (sources.has(tenant)) return this.#fail(path, `${sources.get(tenant)!.path} is the same tenant. Remove one of the folders.`)
+    if (unmanaged.has(tenant)) return this.#fail(path, `the tenant ${tenant} ${contradiction}`)
     const source: TenantSource = { path, files: new Map() }
     const collections: Collections = new Map()
     sources.set(tenant, source)
@@ -89,9 +100,12 @@ class Reader {
     const settings = await this.#readSettings(files.filter(isSettings), source)
     if (settings.ring && !tenant.includes('/')) this.#fail(await source.settings!.placeOf('ring'), 'a ring needs a parent tenant.')
     if (settings.ring) tree.rings.add(tenant)
+    unmanaged.add(tenant, settings)
     const nameOf = (stem: string): string => settings.names.get(stem) ?? nameOfStem(stem)
     for (const file of files.filter((file) => !isSettings(file))) {
-      await this.#readCollection(nameOf(stemOfFile(basename(file))), file, collections, source)
+      const name = nameOf(stemOfFile(basename(file)))
+      if (unmanaged.has(tenant, name)) this.#fail(file, `the collection ${JSON.stringify(name)} ${contradiction}`)
+      await this.#readCollection(name, file, collections, source)
     }
     await this.#addSettings(settings, collections, source)
     for (const [stem, child] of children) {

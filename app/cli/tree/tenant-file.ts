@@ -5,9 +5,11 @@ import { isTextFile } from '../../../formats/config/file-names.ts'
 import type { Path } from '../../../formats/config/parse/locate.ts'
 import { splitMembers } from '../../../model/json/envelope.ts'
 import { validatePattern } from '../../../model/key-pattern.ts'
+import { validateCollectionName, validateTenantName } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
 import { nameOfStem, stemOfFile, tenantStem } from './file-names.ts'
 import { SourceFile } from './source-file.ts'
+import type { UnmanagedNames } from './unmanaged.ts'
 
 /** The content of the file `_tenant`. */
 export interface TenantSettings {
@@ -20,7 +22,10 @@ export interface TenantSettings {
   schemas: Map<string, Map<string, Buffer>>
   /** Names of collections and child tenants by their file names, if a file name cannot contain the name. */
   names: Map<string, string>
+  unmanaged?: UnmanagedNames | undefined
 }
+
+const unmanagedRule = '"unmanaged" must have lists of names, such as {"tenants": ["locks"], "collections": ["flags"]}.'
 
 export function emptySettings (): TenantSettings {
   return { ring: false, shared: [], schemas: new Map(), names: new Map() }
@@ -40,6 +45,22 @@ export async function parseSettings (file: SourceFile): Promise<{ settings: Tena
     faults.push([path, `${JSON.stringify(path.at(-1))} must be an object with unique fields.`])
     return new Map()
   }
+  function unmanagedOf (json: Buffer): UnmanagedNames {
+    const unmanaged: UnmanagedNames = { tenants: [], collections: [] }
+    for (const [kind, list] of membersOf(json, 'unmanaged')) {
+      const names: unknown = JSON.parse(list.toString())
+      if ((kind !== 'tenants' && kind !== 'collections') || !isNameList(names)) {
+        faults.push([['unmanaged', kind], unmanagedRule])
+        continue
+      }
+      unmanaged[kind] = names.map((name) => name.normalize('NFC'))
+      for (const [at, name] of unmanaged[kind].entries()) {
+        const fault = kind === 'tenants' ? validateChildName(name) : validateCollectionName(name)
+        if (fault !== null) faults.push([['unmanaged', kind, at], `the name ${JSON.stringify(name)} ${fault}.`])
+      }
+    }
+    return unmanaged
+  }
   for (const [field, json] of file.members) {
     const value: unknown = JSON.parse(json.toString())
     if (field === 'tenant') {
@@ -49,14 +70,17 @@ export async function parseSettings (file: SourceFile): Promise<{ settings: Tena
       if (typeof value === 'boolean') settings.ring = value
       else faults.push([[field], '"ring" must be true or false.'])
     } else if (field === 'shared') {
-      if (Array.isArray(value) && value.every((name) => typeof name === 'string')) settings.shared = value
+      if (isNameList(value)) settings.shared = value
       else faults.push([[field], '"shared" must be a list of collections, such as ["config"].'])
     } else if (field === 'schemas') {
       for (const [name, schemas] of membersOf(json, field)) settings.schemas.set(name, membersOf(schemas, field, name))
     } else if (field === 'names') {
       for (const [stem, name] of membersOf(json, field)) settings.names.set(stem, String(JSON.parse(name.toString())))
+    } else if (field === 'unmanaged') {
+      if (json.toString().startsWith('{')) settings.unmanaged = unmanagedOf(json)
+      else faults.push([[field], unmanagedRule])
     } else {
-      faults.push([[field], `unknown field ${JSON.stringify(field)}. The fields are tenant, ring, shared, schemas and names.`])
+      faults.push([[field], `unknown field ${JSON.stringify(field)}. The fields are tenant, ring, shared, schemas, names and unmanaged.`])
     }
   }
   for (const [name, schemas] of settings.schemas) {
@@ -70,8 +94,18 @@ export async function parseSettings (file: SourceFile): Promise<{ settings: Tena
   return { settings, faults: await Promise.all(faults.map(async ([path, text]) => `${await file.placeOf(...path)}: ${text}`)) }
 }
 
+function isNameList (value: unknown): value is string[] {
+  return Array.isArray(value) && value.every((name) => typeof name === 'string')
+}
+
+/** A path is not allowed, because an `apply` of the subfolder would not see it. */
+function validateChildName (name: string): string | null {
+  if (name.includes('/')) return `must not contain a slash. Name a tenant in the file ${tenantStem} of its parent`
+  return validateTenantName(`parent/${name}`)
+}
+
 /** Returns the members of the file. Leaves out empty fields. */
-export function renderSettings ({ tenant, ring, shared, schemas, names }: TenantSettings): Map<string, Buffer> {
+export function renderSettings ({ tenant, ring, shared, schemas, names, unmanaged }: TenantSettings): Map<string, Buffer> {
   const objectOf = (members: Array<[string, Buffer | string]>): string => (
     `{${members.map(([name, json]) => `${JSON.stringify(name)}:${json.toString()}`).join()}}`)
   const fields = {
@@ -80,6 +114,7 @@ export function renderSettings ({ tenant, ring, shared, schemas, names }: Tenant
     shared: JSON.stringify(shared),
     schemas: objectOf([...schemas].map(([name, patterns]) => [name, objectOf([...patterns])])),
     names: JSON.stringify(Object.fromEntries(names)),
+    unmanaged: JSON.stringify(Object.fromEntries(Object.entries(unmanaged ?? {}).filter(([, list]) => list.length > 0))),
   }
   const filled = Object.entries(fields).filter(([, json]) => !['""', 'false', '[]', '{}'].includes(json))
   return new Map(filled.map(([field, json]) => [field, Buffer.from(json)]))

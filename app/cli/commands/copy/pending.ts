@@ -62,8 +62,9 @@ export async function comparePending (
   const pending: Pending = { ...summary, agreed: new Set(), contradicted: [] }
   // The last change of a key counts.
   for (const [key, change] of new Map(changes.map((change) => [keyOf(change), change]))) {
+    if (!isWithin(change.tenant, folder.top) || folder.unmanaged.has(change.tenant, change.collection)) continue
     const wanted = wantedOf(folder, change)
-    if (!isWithin(change.tenant, folder.top) || isTemporary(change) || (wanted === undefined && !deletes)) continue
+    if (isTemporary(change) || (wanted === undefined && !deletes)) continue
     const result = isRemoval(change) ? undefined : change.data ?? change.schema ?? present
     if (wanted && result ? isSameJson(wanted, result) : wanted === result) pending.agreed.add(key)
     else pending.contradicted.push(subjectOf(change))

@@ -1,4 +1,3 @@
-import { shortList } from '../../../../lib/amounts.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { isDecimal, parentOf } from '../../../../model/names.ts'
 import { callOf, nullIfRefused, type StreamCall } from '../../api/call.ts'
@@ -6,7 +5,7 @@ import { findTenant, throwMissing, unlessMissing } from '../../api/place.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { assertPlanStaysSealed } from '../../sealing/stays-sealed.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
-import { deletionDoubt, placeDoubt } from '../../tree/doubts.ts'
+import { deletionDoubt, ignoredWarnings, placeDoubt } from '../../tree/doubts.ts'
 import { comparePending, listPending, type Pending } from './pending.ts'
 import { planChanges, type Plan } from '../../tree/plan.ts'
 import { readFolder, type Folder } from '../../tree/read-folder.ts'
@@ -21,6 +20,7 @@ export interface PrepareOptions {
 
 export interface Prepared {
   folder: Folder
+  /** Includes the unmanaged parts, because they can inherit values. */
   current: Tree
   plan: Plan
   pending: Pending[]
@@ -33,8 +33,7 @@ export async function prepare (
   const explain = (error: NodeJS.ErrnoException): never => { throw explainPathFailure(error, error.path ?? path) }
   const prepared = await compare(send, tenant, options, (top) => readFolder(path, top).catch(explain))
   const { folder, plan } = prepared
-  const unknown = folder.ignored.filter((file) => /\.\w+$/.test(file) && !/\.(md|txt)$/i.test(file))
-  if (unknown.length > 0) printWarning(`files with an unknown format are ignored: ${shortList(unknown)}`)
+  for (const warning of ignoredWarnings(folder)) printWarning(warning)
   if (options.plan !== undefined && options.plan !== plan.id) {
     throw new ExplainedError('the folder would now make other changes than in the preview, so nothing was written. ' +
       'The files, the data or the arguments have changed. Preview it again.')
@@ -64,7 +63,8 @@ async function compare (
   const parents = current.size === 0 ? await missingParents(send, top) : []
   const pending: Pending[] = []
   for (const each of listed) pending.push(await comparePending(send, each, folder, deletes))
-  return { folder, current, plan: planChanges(folder.tree, current, { deletes, parents }), pending }
+  const plan = planChanges(folder.tree, folder.unmanaged.omitFrom(current), { deletes, parents })
+  return { folder, current, plan, pending }
 }
 
 async function missingParents (send: StreamCall, tenant: string): Promise<string[]> {
