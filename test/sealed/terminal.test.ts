@@ -18,6 +18,32 @@ t.test('reads a secret from a hidden prompt', async (t) => {
   t.equal(await unseal(sealed, { collection: 'settings', key: 'db' }, [privateKey]), '"hunter2"')
 })
 
+t.test('reads all lines of a paste, and leaves none for the shell', async (t) => {
+  const lines = '-----BEGIN EXAMPLE-----\rbWlkZGxl\r-----END EXAMPLE-----\r'
+  const cases: Array<[keys: string, value: string]> = [
+    [lines, lines.replaceAll('\r', '\n')],
+    [`\x1b[200~${lines}\x1b[201~\r`, lines.replaceAll('\r', '\n')],
+    ['\x1b[200~one\r\n\r\n\ttwo\x1b[201~\r', 'one\n\n\ttwo'],
+    ['\x1b[200~one\r\x1b[201~\r', 'one'],
+    ['wrong\x15pä🔑\x7f\x1b[Ass\r', 'päss'],
+    // More than one read of a terminal returns.
+    ['line\r'.repeat(3000), 'line\n'.repeat(3000)],
+  ]
+  for (const [keys, value] of cases) {
+    const args = ['put', 'acme/settings', 'pasted', '--seal', '&& echo next && read rest && echo "rest: $rest."']
+    const { output, raw } = await runInTerminal(t, args, [['hidden', keys], ['next', 'typed\r']], settings)
+    const sealed = JSON.stringify((await node.get(`${keysPath}/pasted`)).body.data)
+    t.equal(JSON.parse(await unseal(sealed, { collection: 'settings', key: 'pasted' }, [privateKey])), value)
+    t.match(output, /^Value of pasted \(hidden\): \r\n(The value has [\d,]+ lines\.\r\n)?revision \d+\r\nnext\r\ntyped\r\nrest: typed\.\r\n$/)
+    t.equal(raw.includes('?2004l'), raw.includes('?2004h'))
+  }
+})
+
+t.test('writes nothing after Ctrl-C at the prompt', async (t) => {
+  const { code } = await runInTerminal(t, ['put', 'acme/settings', 'canceled', '--seal'], [['hidden', 'abc\x03']], settings)
+  t.strictSame([code, (await node.get(`${keysPath}/canceled`)).status], [1, 404])
+})
+
 t.test('shows the recipients instead of the ciphertext', async (t) => {
   for (const args of [['get', 'acme/settings', 'db'], ['ls', 'acme/settings'], ['find', 'db', 'acme'], ['history', 'acme']]) {
     const output = await shown(...args)

@@ -1,10 +1,11 @@
-import { stdin } from 'node:process'
+import { stderr, stdin } from 'node:process'
+import { count } from '../../../lib/amounts.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { seal } from '../../../model/sealed/cipher.ts'
 import { isSealed } from '../../../model/sealed/format.ts'
 import type { Target } from '../api/target.ts'
 import { readJson, readText } from '../files/value-input.ts'
-import { ask } from '../terminal/ask.ts'
+import { askSecret } from '../terminal/ask-secret.ts'
 import { recipientsFor, type RecipientOptions } from './recipients.ts'
 
 export interface SecretOptions extends RecipientOptions {
@@ -37,7 +38,11 @@ async function readSecret (key: string, { file, text }: SecretOptions): Promise<
     const input = { argument: undefined, file }
     return (text ? await readText(input) : await readJson(input, 'secret')).toString()
   }
-  if (stdin.isTTY) return JSON.stringify(await ask(`Value of ${key} (hidden, one line): `, true))
+  if (stdin.isTTY) {
+    const secret = await askSecret(`Value of ${key} (hidden): `)
+    if (secret.includes('\n')) stderr.write(`The value has ${count(secret.replace(/\n$/, '').split('\n').length, 'line')}.\n`)
+    return JSON.stringify(secret)
+  }
   const json = (await readText({ argument: '-', file })).toString()
   if (text) return json
   // Windows programs can start their output with a byte order mark.

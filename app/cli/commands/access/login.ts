@@ -7,6 +7,7 @@ import { defaultUrl, loadCallSettings } from '../../../config.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { variableName } from '../../../read-settings.ts'
 import { ask } from '../../terminal/ask.ts'
+import { askSecret } from '../../terminal/ask-secret.ts'
 import { callOnce, openCall, RejectedError } from '../../api/call.ts'
 import { connectWith } from '../../api/connection.ts'
 import {
@@ -128,7 +129,10 @@ async function askForCredentials (url: string, flags: CredentialFlags): Promise<
 
 /** Reads a password or token from the terminal, or from a pipe or file. */
 async function readSecret (question: string): Promise<string> {
-  return stdin.isTTY ? ask(question, true) : (await text(stdin)).replace(/\r?\n$/, '')
+  if (!stdin.isTTY) return (await text(stdin)).replace(/\r?\n$/, '')
+  const secret = await askSecret(question)
+  if (secret.includes('\n')) throw new ExplainedError('a password or a token has only one line. Check the text that you have pasted.', 2)
+  return secret
 }
 
 /** Returns false if a client certificate is sufficient, or if the cluster does not use authentication. */
