@@ -3,6 +3,7 @@ import { argv, exit, stderr, stdout } from 'node:process'
 import { inspect } from 'node:util'
 import { Command, CommanderError } from 'commander'
 import { explainNativeFailure } from '../lib/native-failure.ts'
+import { withoutSecrets } from './cli/failures/without-secrets.ts'
 import { subcommandFirst } from './cli/options/subcommand-first.ts'
 import { guardTerminal } from './cli/terminal/guard.ts'
 import { ExplainedError } from '../lib/explained-error.ts'
@@ -23,7 +24,7 @@ const program = new Command('changewell')
   .helpOption('-h, --help', 'Print help')
   .helpCommand(false)
   .configureHelp({ helpWidth: stdout.columns ?? 100, minWidthToWrap: 30 })
-  .configureOutput({ outputError: (text, write) => write(`changewell: ${text.replace('error: ', '').replace('\n(', ' (')}`) })
+  .configureOutput({ outputError: (text, write) => write(`changewell: ${withoutSecrets(text).replace('error: ', '').replace('\n(', ' (')}`) })
   .showHelpAfterError('For a list of all commands, run: changewell --help')
   .exitOverride()
   .addHelpText('before', `Changewell ${version}\n`)
@@ -153,7 +154,7 @@ function explain (error: unknown): void {
     // The parser has printed the error, the help or the version.
     process.exitCode = error.exitCode === 0 ? 0 : 2
   } else if (error instanceof ExplainedError) {
-    stderr.write(`changewell: ${error.message}\n`)
+    stderr.write(`changewell: ${withoutSecrets(error.message)}\n`)
     process.exitCode = error.exitCode
   } else if (error instanceof Error && /^(Cannot find|Failed to load) native binding/.test(error.message)) {
     // The packages of @node-rs load their binaries when they are imported.
@@ -162,7 +163,7 @@ function explain (error: unknown): void {
     exit(1)
   } else {
     // Node.js would print the error past the guard of the terminal.
-    stderr.write(`${inspect(error)}\n`)
+    stderr.write(`${withoutSecrets(inspect(error))}\n`)
     exit(1)
   }
 }

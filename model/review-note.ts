@@ -4,13 +4,13 @@ export interface ReviewNote {
   tenant: string
   collection: string
   key: string
-  /** For `similar-key`: the existing key. For `schema-violated`: the broken rule. */
+  /** For `similar-key`: the existing key. For `schema-violated`: the broken rule. For `missing-recipient`: names. */
   detail?: string
 }
 
 export const reviewNoteTypes = [
   'permanent-value-replaced', 'no-value-returns', 'made-permanent', 'lease-removed', 'similar-key', 'no-recipient',
-  'schema-violated',
+  'schema-violated', 'missing-recipient',
 ] as const
 
 /** A review has at most this many notes of each type. */

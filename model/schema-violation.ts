@@ -1,3 +1,6 @@
+import { hiddenText } from './sealed/format.ts'
+import { looksSecret } from './sealed/looks-secret.ts'
+
 /** A part of a value that breaks a rule of a schema. */
 export interface Fault {
   /** JSON pointer into the value. */
@@ -33,5 +36,7 @@ export const violationsMax = 100
 export function describeViolation (violation: Violation): string {
   const { tenant, collection, key, pointer, rule, message, value, excerpt } = violation
   const part = pointer === '' ? 'the value' : JSON.stringify(pointer).slice(1, -1)
-  return `${tenant}/${collection.replaceAll('/', '%2F')} ${key}: ${part} ${message} (${rule}), found ${excerpt ?? JSON.stringify(value)}`
+  const found = excerpt ?? JSON.stringify(value)
+  const isSecret = looksSecret(pointer === '' ? key : pointer.replace(/.*\//s, ''), found ?? '')
+  return `${tenant}/${collection.replaceAll('/', '%2F')} ${key}: ${part} ${message} (${rule}), found ${isSecret ? hiddenText : found}`
 }

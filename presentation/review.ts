@@ -6,11 +6,12 @@ import { count, shortList } from '../lib/amounts.ts'
 import { hasInvisible } from '../lib/escape-controls.ts'
 import { groupBy } from '../lib/group-by.ts'
 import type { ReviewNote } from '../model/review-note.ts'
-import { isSealed, shownValue } from '../model/sealed/format.ts'
+import { valueFaultOf, type ValueFault } from '../model/sealed/faults.ts'
+import { hiddenText, isSealed, shownValue } from '../model/sealed/format.ts'
 import { deletionsText, isDeletion } from './differences.ts'
 import { describeLostKeys } from './lost-keys.ts'
 import type { ProposalDetails, ProposalEffects } from './responses.ts'
-import { describeValueFault, valueFaultOf, type ValueFault } from './value-faults.ts'
+import { findingSentences, isValueFault, type Finding } from './value-faults.ts'
 
 type Proposal = Pick<ProposalDetails<string>, 'changes' | 'skipsSchemas'>
 type Change = Proposal['changes'][number]
@@ -24,13 +25,14 @@ export const shortListMax = 10
 
 const [groupsMax, keysMax, valueLengthMax] = [20, 20, 100]
 
-const noteTexts: Record<ReviewNote['type'], (name: string, detail: string | undefined) => string> = {
+type NoteText = (name: string, detail: string | undefined) => string
+
+const noteTexts: Record<Exclude<ReviewNote['type'], ValueFault>, NoteText> = {
   'permanent-value-replaced': (name) => `${name} loses its permanent value. The key is deleted when the new value ends.`,
   'no-value-returns': (name) => `${name} has no permanent value that could return. The key is deleted when the new value ends.`,
   'made-permanent': (name) => `${name} has a temporary value. This makes the key permanent, so no earlier value returns.`,
   'lease-removed': (name) => `${name} has a lease, which this change removes. If the key is a lock or an election, its holder loses it.`,
   'similar-key': (name, similar) => `${name} is new, and similar to the existing key ${JSON.stringify(similar)}.`,
-  'no-recipient': (name) => faultSentence('foreign', [name]),
   'schema-violated': (name, rule) => `${name} violates a schema: ${rule}`,
 }
 
@@ -39,17 +41,20 @@ export function reviewWarnings (proposal: Proposal, effects: Effects = {}): stri
   const { changes, skipsSchemas } = proposal
   const { notes = [], differences = [], notesTruncated, differencesTruncated } = effects
   const puts = changes.filter(({ type, key }) => type === 'put' && key !== undefined)
-  const faults = groupBy(puts, ({ collection, key, data = '', before, inherited }) => (
-    valueFaultOf({ collection: collection!, key: key! }, data, before ?? inherited)))
+  const faults = puts.flatMap(({ tenant, collection = '', key = '', data = '', before, inherited }): Finding[] => {
+    const type = valueFaultOf({ collection, key }, data, before ?? inherited)
+    return type === null ? [] : [{ type, tenant, collection, key }]
+  })
   const deletions = changes.filter(isDeletion)
   const hidesDeletions = deletions.some(({ key }) => key === undefined || changes.length > shortListMax)
   const listed = (text: string, names: string[]): string | false => names.length > 0 && `${text}: ${shortList(names)}.`
   return [
     hidesDeletions && `This deletes ${deletionsText(changes)}.`,
     // A later release can add types.
-    ...notes.map((note) => noteTexts[note.type]?.(nameOf(note), note.detail) ?? `${nameOf(note)}: ${note.type}`),
+    ...notes.flatMap(({ type, ...note }) => (
+      isValueFault(type) ? [] : noteTexts[type]?.(nameOf(note), note.detail) ?? `${nameOf(note)}: ${type}`)),
+    ...findingSentences([...notes.filter((note): note is ReviewNote & Finding => isValueFault(note.type)), ...faults]),
     notesTruncated === true && 'More keys can have such warnings, which are not listed.',
-    ...[...faults].map(([fault, found]) => fault !== null && faultSentence(fault, found.map(nameOf))),
     listed('These values get another type', puts.flatMap(typeChangeOf)),
     listed('These keys or values contain invisible characters', puts.filter(addsInvisible).map(nameOf)),
     listed('These schemas are removed', changes.flatMap(removedSchemaOf)),
@@ -57,10 +62,6 @@ export function reviewWarnings (proposal: Proposal, effects: Effects = {}): stri
     ...sharingWarnings(changes, differences),
     differencesTruncated === true && 'The list of effective values is incomplete, because the proposal changes too many.',
   ].filter((text) => text !== false)
-}
-
-function faultSentence (fault: ValueFault, names: string[]): string {
-  return describeValueFault(fault, names).replace(/^./, (letter) => letter.toUpperCase())
 }
 
 export interface EffectiveLines {
@@ -78,16 +79,21 @@ export function effectiveLines ({ changes }: Proposal, { differences = [] }: Eff
       tenantsCount > 1 || from !== tenant || !own.has(nameOf({ tenant, collection, key }))))
     return keys.length === 0 ? [] : { ...group, keys }
   })
+  // The effects omit a long sealed value.
+  const sealed = new Set(changes.filter(({ data = '' }) => isSealed(data)).map(nameOf))
+  const linesOf = (collection: string, keys: Group['keys']): string[] => keys.slice(0, keysMax).map((each) => (
+    lineOf(each, isSealed(each.afterJson ?? '') || sealed.has(nameOf({ tenant: each.from ?? '', collection, key: each.key })))))
   const shown = groups.slice(0, groupsMax).map(({ collection, tenants, tenantsCount, keys }) => ({
     heading: `${collection} in ${shortList(tenants, tenantsCount)}`,
-    lines: [...keys.slice(0, keysMax).map(lineOf), ...keys.length > keysMax ? [`and ${count(keys.length - keysMax, 'more key')}`] : []],
+    lines: [...linesOf(collection, keys), ...keys.length > keysMax ? [`and ${count(keys.length - keysMax, 'more key')}`] : []],
   }))
   if (groups.length > groupsMax) shown.push({ heading: `and ${count(groups.length - groupsMax, 'more group')} of tenants`, lines: [] })
   return shown
 }
 
-function lineOf ({ key, type, beforeJson, afterJson, from }: Group['keys'][number]): string {
-  const [before, after] = [beforeJson, afterJson].map((json) => {
+function lineOf ({ key, type, beforeJson, afterJson, from }: Group['keys'][number], getsSealed: boolean): string {
+  const old = getsSealed && beforeJson !== undefined && !isSealed(beforeJson) ? `"${hiddenText}"` : beforeJson
+  const [before, after] = [old, afterJson].map((json) => {
     const text = json === undefined ? undefined : shownValue(json)
     return text === undefined || text.length > valueLengthMax ? 'a long value' : text
   })

@@ -1,32 +1,44 @@
-/* Mistakes with secrets that a value shows by itself. The author and the reviewer get the same sentences. */
+/* Describes mistakes with secrets. The author and the reviewer get the same sentences. */
 import { shortList } from '../lib/amounts.ts'
-import { hasSealedPart, isSealed, isSealedFor, readEnvelope, type SealedPlace } from '../model/sealed/format.ts'
-import { looksSecret } from './looks-secret.ts'
+import { groupBy } from '../lib/group-by.ts'
+import type { ValueFault } from '../model/sealed/faults.ts'
 
-const texts = {
+export interface Finding {
+  type: ValueFault
+  tenant: string
+  collection: string
+  key: string
+  detail?: string
+}
+
+const texts: Record<ValueFault, string> = {
   plain: 'these values look like secrets, and stay in the history as plain text: %. To encrypt a value, use put --seal or import --seal.',
+  'private-key': 'these values contain a private key: %. Move the key file elsewhere, or seal it.',
   opened: 'plain text replaces these sealed values: %. To encrypt a value, use put --seal.',
   nested: 'these values contain a sealed value, which no reader opens: %. Give the secret its own key, or seal the whole value.',
+  quoted: 'these texts contain a sealed value, which no reader opens: %. Write it without quotes, in a JSON or YAML file.',
   damaged: 'these sealed values are damaged, and cannot be opened: %. Seal them again.',
   moved: 'these values were sealed for another collection or key, and cannot be opened: %. Seal them again.',
-  foreign: 'no recipient of their tenant can open these sealed values: %. Add the recipient, or run: changewell reseal',
+  'no-recipient': 'no recipient of their tenant can open these sealed values: %. Add the recipient, or run: changewell reseal',
+  'missing-recipient': 'some recipients get these sealed values, but cannot open them: %. Their programs reject the whole collection. ' +
+    'Register them in the tenant of the value, and seal it again.',
 }
 
-export type ValueFault = keyof typeof texts
-
-/** The values are JSON texts. Never returns `foreign`, which depends on the recipients. */
-export function valueFaultOf (place: SealedPlace, json: string, replaced = ''): ValueFault | null {
-  if (!isSealed(json)) {
-    if (isSealed(replaced)) return 'opened'
-    if (hasSealedPart(json)) return 'nested'
-    return looksSecret(place.key, json) ? 'plain' : null
-  }
-  const envelope = readEnvelope(json)
-  if (envelope === null) return 'damaged'
-  return isSealedFor(envelope, place) ? null : 'moved'
+export function isValueFault (type: string): type is ValueFault {
+  return Object.hasOwn(texts, type)
 }
 
-/** Returns sentences that start in lower case. */
-export function describeValueFault (fault: ValueFault, names: readonly string[]): string {
-  return texts[fault].replace('%', () => shortList(names))
+/** Returns a text for each type of fault. It starts in lower case. */
+export function describeFindings (findings: readonly Finding[]): string[] {
+  return [...groupBy(findings, ({ type }) => type)].map(([type, found]) => (
+    texts[type].replace('%', () => shortList(found.map(nameOf)))))
+}
+
+/** Like `describeFindings`, but starts in upper case. */
+export function findingSentences (findings: readonly Finding[]): string[] {
+  return describeFindings(findings).map((text) => text.replace(/^./, (letter) => letter.toUpperCase()))
+}
+
+function nameOf ({ tenant, collection, key, detail }: Finding): string {
+  return `${tenant}/${collection.replaceAll('/', '%2F')}/${key}${detail === undefined ? '' : ` (${detail})`}`
 }

@@ -1,7 +1,7 @@
 import type { RecipientList, SchemaList } from '../../presentation/responses.ts'
 import { matchesPattern } from '../../model/key-pattern.ts'
 import { readEnvelope } from '../../model/sealed/format.ts'
-import { looksSecret } from '../../presentation/looks-secret.ts'
+import { looksSecret } from '../../model/sealed/looks-secret.ts'
 import type { Recipient } from '../../model/sealed/recipient.ts'
 import { get, url, type ApiError } from './call.ts'
 import type { Place } from './keys.ts'

@@ -1,7 +1,7 @@
 import { isDeletion } from '../../presentation/differences.ts'
 import type { ProposalDetails } from '../../presentation/responses.ts'
-import { valueFaultOf, type ValueFault } from '../../presentation/value-faults.ts'
-import { isSealed } from '../../model/sealed/format.ts'
+import { valueFaultOf, type ValueFault } from '../../model/sealed/faults.ts'
+import { hiddenText, isSealed } from '../../model/sealed/format.ts'
 import { updateText } from '../api/change.ts'
 import { Details } from './details.tsx'
 import { DiffView } from './diff-view.tsx'
@@ -16,7 +16,7 @@ export type Kind = typeof kinds[number]
 const badges = { added: 'create', changed: '', deleted: 'delete' }
 
 const sealWarnings: Partial<Record<ValueFault, string>> = {
-  opened: 'no longer sealed', damaged: 'damaged sealed value', moved: 'sealed for another key',
+  opened: 'no longer sealed', damaged: 'damaged sealed value', moved: 'sealed for another key', quoted: 'sealed value in a text',
 }
 
 export function kindOf (change: ShownChange): Kind {
@@ -34,8 +34,10 @@ interface Props {
 
 /** One change with its differences, and with all that the values do not show. */
 export function Difference ({ change, name, openLengthMax }: Props) {
-  const before = change.before ?? change.inherited
+  const old = change.before ?? change.inherited
   const after = change.data ?? change.inherited
+  // A value that gets sealed is a secret.
+  const before = old !== undefined && !isSealed(old) && isSealed(after ?? '') ? JSON.stringify(hiddenText) : old
   const length = (before?.length ?? 0) + (after?.length ?? 0)
   const kind = kindOf(change)
   const warning = sealWarningOf(change)

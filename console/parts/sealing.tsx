@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { isSealed } from '../../model/sealed/format.ts'
-import { looksSecret } from '../../presentation/looks-secret.ts'
+import { looksSecret } from '../../model/sealed/looks-secret.ts'
 import type { Place } from '../api/keys.ts'
 import { useLoaded } from '../api/load.ts'
 import { Sealer } from '../api/sealer.ts'

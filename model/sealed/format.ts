@@ -32,6 +32,9 @@ export interface Envelope extends SealedPlace {
   jwe: Jwe
 }
 
+/** Stands for a secret in a message. */
+export const hiddenText = '<hidden>'
+
 const start = '{"$sealed":'
 const base64url = /^[\w-]+$/
 
@@ -44,6 +47,11 @@ export function isSealed (json: string | Uint8Array): boolean {
 /** Returns true if a sealed value is a part of another value, where no reader opens it. Strings escape their quotes. */
 export function hasSealedPart (json: string): boolean {
   return !isSealed(json) && json.includes(`${start}{`) && json.includes('"ciphertext":"')
+}
+
+/** Returns true if a string contains the text of a sealed value, as after a detour through an .env file. */
+export function hasQuotedEnvelope (json: string): boolean {
+  return !isSealed(json) && /\$sealed(?:\\{1,7}")?:/.test(json) && json.includes('ciphertext') && json.includes('encrypted_key')
 }
 
 /** Returns null unless the value is a complete envelope without other members. */

@@ -2,6 +2,7 @@ import { groupBy } from '../../lib/group-by.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
 import { parentOf } from '../../model/names.ts'
 import type { ProposalContent } from '../../model/proposal-record.ts'
+import { openingKeyIds } from '../../model/sealed/faults.ts'
 import type { CachedDatabase } from '../read/inheritance.ts'
 import type { Catalog } from '../rows/catalog.ts'
 import { compareKeys, layersOf, overheadBytes, PendingWrite, type Comparison, type Layer } from './pending-write.ts'
@@ -25,6 +26,14 @@ export interface DifferenceGroup {
   keys: KeyDifference[]
 }
 
+/** A sealed value that tenants get with the write. */
+export interface SealedArrival {
+  place: { tenant: string, collection: string, key: string }
+  keyIds: string[]
+  /** Groups of tenants. Many values have the same groups. */
+  readers: string[][]
+}
+
 export interface ProposalReach {
   /** Names of the tenants that inherit at least one change. */
   reaches: Set<string>
@@ -37,6 +46,7 @@ export interface ProposalReach {
   differences: DifferenceGroup[]
   /** `differences` omits some. */
   hasMoreDifferences: boolean
+  sealed: Map<string, SealedArrival>
 }
 
 export const tenantsListedMax = 100
@@ -71,6 +81,7 @@ export async function readProposalReach (
     isTruncated: false,
     differences: [],
     hasMoreDifferences: false,
+    sealed: new Map(),
   }
   const left = { ...limits }
   const slices = new Slices()
@@ -87,6 +98,15 @@ export async function readProposalReach (
     if (left.listedBytes >= 0) found.set(id, { collection, difference, views: [view] })
   }
 
+  function addSealed ({ readers }: View, collection: string, { key, after }: Comparison): void {
+    const keyIds = after && openingKeyIds({ collection, key }, after.data)
+    if (keyIds == null) return
+    const place = { tenant: after!.from, collection, key }
+    const id = JSON.stringify(place)
+    if (!reach.sealed.has(id)) reach.sealed.set(id, { place, keyIds, readers: [] })
+    reach.sealed.get(id)!.readers.push(readers)
+  }
+
   async function viewOf (collection: string, layers: Layer[]): Promise<View> {
     const id = JSON.stringify([collection, layers.map((each) => [each.tenant, each.wasSource, each.isSource])])
     if (views.has(id)) return views.get(id)!
@@ -97,7 +117,10 @@ export async function readProposalReach (
       const { before, after, changedBy, isOverridden } = comparison
       for (const tenant of changedBy) view.changedBy.add(tenant)
       view.isOverridden ||= isOverridden
-      if (before?.data !== after?.data) add(view, collection, comparison)
+      if (before?.data !== after?.data) {
+        add(view, collection, comparison)
+        addSealed(view, collection, comparison)
+      }
       left.reads -= layers.length
       left.readBytes -= (before?.data.length ?? 0) + (after?.data.length ?? 0)
       reach.isTruncated = left.reads < 0 || left.readBytes < 0

@@ -24,7 +24,7 @@ const forCommands = cli('transfer', 'tree', 'sealing', 'writes', 'files', 'optio
  * `import type`, which loads no code.
  */
 const layers = {
-  'app/main.ts': cli('commands', 'options', 'terminal'),
+  'app/main.ts': cli('commands', 'options', 'failures', 'terminal'),
   'app/cli/commands/node/': [...forCommands, ...server],
   'app/cli/commands/backup/': [...forCommands, ...server],
   'app/cli/commands/': forCommands,

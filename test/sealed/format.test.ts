@@ -1,7 +1,7 @@
 import { test } from 'tap'
 import { seal, unseal } from '../../model/sealed/cipher.ts'
 import { isSealed, readEnvelope, shownValue } from '../../model/sealed/format.ts'
-import { looksSecret } from '../../presentation/looks-secret.ts'
+import { looksSecret } from '../../model/sealed/looks-secret.ts'
 import { forgeriesOf, newRecipient } from './keys.ts'
 
 const [billing, offline, stranger] = [newRecipient('billing'), newRecipient('offline'), newRecipient('stranger')]

@@ -17,6 +17,7 @@ export function explainPathFailure (error: unknown, path: string): unknown {
   }
   switch (code) {
     case 'ENOENT': return new ExplainedError(`${existsSync(dirname(path)) ? path : dirname(path)} does not exist. Check the path.`)
+    case 'ENAMETOOLONG': return new ExplainedError('a path is too long. Pass the name of a file instead of its content.', 2)
     case 'EISDIR': return new ExplainedError(`${path} is a directory. Choose a file.`)
     case 'EEXIST': return new ExplainedError(`${path} is a file. Choose a directory.`)
     case 'ELOOP': return new ExplainedError(`${path} is a symbolic link to itself. Choose another path.`)

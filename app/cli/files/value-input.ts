@@ -7,6 +7,7 @@ import { extensions } from '../../../formats/config/parse/format.ts'
 import { compactJson } from '../../../model/json/envelope.ts'
 import { valueOfText } from '../../../model/json/text-value.ts'
 import { Problem } from '../../../model/problem.ts'
+import { looksSecret } from '../../../model/sealed/looks-secret.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { throwPathFailure } from '../failures/path-failure.ts'
 import { formatOf, toJson } from './format.ts'
@@ -16,6 +17,8 @@ import { shellWord } from '../../../lib/shell-word.ts'
 export interface ValueInput {
   argument: string | undefined
   file: string | undefined
+  /** The key that gets the value. An error does not repeat a value that looks like a secret. */
+  key?: string
 }
 
 /**
@@ -23,13 +26,13 @@ export interface ValueInput {
  *
  * @param noun what the JSON is, for errors
  */
-export async function readJson ({ argument, file }: ValueInput, noun: 'value' | 'patch' | 'schema' | 'secret'): Promise<Buffer> {
+export async function readJson ({ argument, file, key = '' }: ValueInput, noun: 'value' | 'patch' | 'schema' | 'secret'): Promise<Buffer> {
   const options = { hasSecrets: noun === 'secret' }
   if (argument === '-' || file === '-') return toJson(await buffer(stdin), 'json', 'standard input', options)
   if (file === undefined && formatOf(argument!) !== null && existsSync(argument!)) {
     throw new ExplainedError(`the ${noun} must be JSON. To read it from the file ${argument}, add --file.`, 2)
   }
-  if (file === undefined) return parseArgument(await checked(argument!), noun)
+  if (file === undefined) return parseArgument(await checked(argument!), noun, key)
   const format = formatOf(file)
   if (format === null) {
     const alternative = noun === 'value' || noun === 'secret' ? ' To store the file as a text, add --text.' : ''
@@ -65,15 +68,17 @@ async function checked (argument: string): Promise<string> {
   throw new ExplainedError(`character ${argument.indexOf('\ufffd') + 1} of the argument is not valid UTF-8. Set the terminal to UTF-8.`, 2)
 }
 
-function parseArgument (text: string, noun: string): Buffer {
+function parseArgument (text: string, noun: string, key: string): Buffer {
   try {
     return compactJson(Buffer.from(text))
   } catch (error) {
     if (!(error instanceof Problem)) throw error
     const { reason } = (error as Problem<'INVALID_JSON'>).params
+    const quoted = JSON.stringify(text)
+    const advice = looksSecret(key, quoted) ? 'or use --seal for a secret.' : `or write it in double quotes: ${shellWord(quoted)}`
     const fix = noun !== 'value' || /^\s*["[{]/.test(text)
       ? 'Enclose the JSON in single quotes, such as \'{"retries":3}\'.'
-      : `If the value is a text, add --text, or write it in double quotes: ${shellWord(JSON.stringify(text))}`
+      : `If the value is a text, add --text, ${advice}`
     throw new ExplainedError(`the ${noun} is not valid JSON: ${reason}. ${fix}`, 2)
   }
 }

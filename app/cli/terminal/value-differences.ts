@@ -1,7 +1,7 @@
 import { RawJson } from '../../../model/json/raw-json.ts'
 import { splitMembers } from '../../../model/json/envelope.ts'
 import { quote } from '../../../model/json/scanner.ts'
-import { isSealed, readEnvelope, shownValue } from '../../../model/sealed/format.ts'
+import { hiddenText, isSealed, readEnvelope, shownValue } from '../../../model/sealed/format.ts'
 
 /** Maximum length of a value in a description. */
 const shownMax = 60
@@ -42,7 +42,9 @@ export function valueChanges (before: Buffer, after: Buffer, findsTexts: boolean
     }
   }
   if (before.equals(after)) return found
-  if (isEnvelope(before) || isEnvelope(after)) found.lines.push(`${shown(before)} → ${shown(after)}`)
+  // A value that gets sealed is a secret.
+  if (isSealed(after) && !isSealed(before)) found.lines.push(`"${hiddenText}" → ${shown(after)}`)
+  else if (isEnvelope(before) || isEnvelope(after)) found.lines.push(`${shown(before)} → ${shown(after)}`)
   else compare(before, after, '')
   return found
 }

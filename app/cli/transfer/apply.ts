@@ -20,8 +20,7 @@ import { describeChanges, listDifferences } from './describe.ts'
 import type { Source } from '../api/item.ts'
 import { describeReach, readReach } from '../api/reach.ts'
 import { writeInParts } from './write-in-parts.ts'
-import { assertStaysSealed } from '../sealing/stays-sealed.ts'
-import { warnAboutValues } from '../sealing/warnings.ts'
+import { assertNoRefusedValues, checkValues, printFindings } from '../sealing/check-values.ts'
 import { isSubmission, isSubmitted, type SubmitOptions } from '../api/post-write.ts'
 import { printStaging } from '../terminal/staging.ts'
 import { withRollout } from '../api/with-rollout.ts'
@@ -65,7 +64,6 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
   const isImport = inParts !== undefined
   const showsValues = dryRun === true && (stdout.isTTY || isImport)
   const { comparison, before } = await compareWithCluster(source, url, { deletes: options.delete, showsValues, onKey })
-  if (isImport) await assertStaysSealed(source, comparison.sealed)
   const { added, changed, deleted, unchanged } = comparison.counts()
   const count = added + changed + deleted
   function allowParts (error: unknown): null {
@@ -79,8 +77,10 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
   }
   const changes = await collectChanges(comparison, source, count).catch(allowParts)
   // A large dump is read once more only if it has sealed values.
-  const mayWarn = changes !== null || isImport || comparison.wantsSealed
-  if (mayWarn) await warnAboutValues(url, changes ?? putsOf(comparison, source))
+  const places = count > 0 && (isImport || comparison.wantsSealed) ? comparison.topPlaces() : []
+  const findings = await checkValues(url, changes ?? (places.length > 0 ? putsOf(comparison, source) : []), places)
+  if (isImport) assertNoRefusedValues(findings)
+  printFindings(findings)
   const updates = comparison.missingUpdates()
   const summary = `${added} to add, ${changed} to change, ${deleted} to delete, ${unchanged} unchanged`
   if (dryRun === true) {

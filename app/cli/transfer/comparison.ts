@@ -59,8 +59,6 @@ export class Comparison {
   wantsSealed = false
   /** The keys whose permanent value a wanted value with a TTL replaces. */
   readonly ending = { count: 0, example: '' }
-  /** The names of the wanted keys that have another value in the cluster, which is sealed. */
-  readonly sealed = new Set<string>()
   /** Gets each key that already has the wanted data. */
   onUnchanged: KeyListener | undefined
 
@@ -134,7 +132,6 @@ export class Comparison {
       this.onUnchanged?.(key, revision)
     } else {
       collection.keys.set(key, revision)
-      if (isSealed(value.data)) this.sealed.add(nameOf(tenant, name, key))
       const hasPermanentValue = (value.ttlSeconds ?? lease) === undefined || value.previousJson !== undefined
       const isEnding = hasPermanentValue && isTemporaryDigest(digest)
       if (isEnding && this.ending.count++ === 0) this.ending.example = nameOf(tenant, name, key)

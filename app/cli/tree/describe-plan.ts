@@ -1,12 +1,18 @@
 import { count, shortList } from '../../../lib/amounts.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { jsonWith, RawJson } from '../../../model/json/raw-json.ts'
+import { isSealed } from '../../../model/sealed/format.ts'
+import { findingSentences, type Finding } from '../../../presentation/value-faults.ts'
 import { renderChange } from '../api/change.ts'
 import { nameOf } from '../api/item.ts'
 import { describeReach, type Reach } from '../api/reach.ts'
 import { describeDifference, type Difference } from '../terminal/difference.ts'
+import { hideSecrets } from '../terminal/hide-secrets.ts'
 import { startOf, valueChanges } from '../terminal/value-differences.ts'
 import { isRemoval, type Plan, type PlannedChange } from './plan.ts'
+
+/** A plan with the result of the check of its sealed values and secrets. */
+export type CheckedPlan = Plan & { warnings: Finding[] }
 
 /** GitHub accepts 65,536 characters in a comment. */
 const markdownLengthMax = 60_000
@@ -14,8 +20,8 @@ const markdownLengthMax = 60_000
 const signs = { added: '+', changed: '~', removed: '-' }
 
 /** Describes a plan for a terminal or a log. */
-export function planText (plan: Plan, reach: Reach): string {
-  const notes = notesOf(plan).map((note) => `${escapeLine(note)}\n`)
+export function planText (plan: CheckedPlan, reach: Reach): string {
+  const notes = [...notesOf(plan), ...warningsOf(plan)].map((note) => `${escapeLine(note)}\n`)
   const changes = plan.changes.map((change) => describeDifference(differenceOf(change)))
   return `${changes.join('')}${describeReach(reach)}${notes.join('')}${summaryOf(plan)}\n`
 }
@@ -25,23 +31,26 @@ export function planText (plan: Plan, reach: Reach): string {
  *
  * @param staging lines about the stages
  */
-export function planMarkdown (plan: Plan, reach: Reach, staging: string[] = []): string {
+export function planMarkdown (plan: CheckedPlan, reach: Reach, staging: string[] = []): string {
   const changes = plan.changes.flatMap((change) => linesOf(differenceOf(change)))
   const notes = [...staging, ...describeReach(reach).split('\n').slice(0, -1), ...notesOf(plan)].map((note) => `# ${note}`)
   // Each line starts with a sign or with four spaces, so no line can end the block.
-  const shownNotes = firstLines(notes.map(escapeLine), markdownLengthMax / 4)
-  const lines = [...firstLines(changes.map(escapeLine), markdownLengthMax * 3 / 4), ...shownNotes]
+  const shownNotes = firstLines(notes.map(escapeLine), markdownLengthMax / 6)
+  const warnings = firstLines(warningsOf(plan).map((warning) => `! ${escapeLine(warning)}`), markdownLengthMax / 12)
+  const lines = [...warnings, ...firstLines(changes.map(escapeLine), markdownLengthMax * 3 / 4), ...shownNotes]
   const block = lines.length === 0 ? '' : `\n\`\`\`diff\n${lines.join('\n')}\n\`\`\`\n`
   return `**Changewell: ${summaryOf(plan)}**\n${block}\n`
 }
 
-/** Returns a plan as JSON, with the whole values and all their digits. */
-export function planJson (plan: Plan, reach: Reach, fields: object): string {
-  const { id, changes, kept, blocked, skipped, unchanged } = plan
-  const textOf = ({ before, ifRevision, ifSchemas, ...change }: PlannedChange): string => (
-    jsonWith(renderChange(change), { before }))
+/** Returns a plan as JSON, with the whole values and all their digits, except a plain value that gets sealed. */
+export function planJson (plan: CheckedPlan, reach: Reach, fields: object): string {
+  const { id, changes, kept, blocked, skipped, unchanged, warnings } = plan
+  const textOf = ({ before, ifRevision, ifSchemas, ...change }: PlannedChange): string => {
+    const getsSealed = before !== undefined && change.data !== undefined && isSealed(change.data) && !isSealed(before)
+    return jsonWith(renderChange(change), getsSealed ? { beforeHidden: 'true' } : { before })
+  }
   const listOf = (list: PlannedChange[]): string => `[${list.map(textOf).join()}]`
-  const head = { ...fields, plan: id, unchanged, skipped, reach: reach.keys, reachOmitted: reach.omitted }
+  const head = { ...fields, plan: id, unchanged, skipped, reach: reach.keys, reachOmitted: reach.omitted, warnings }
   return `${jsonWith(head, { changes: listOf(changes), kept: listOf(kept), blocked: listOf(blocked) })}\n`
 }
 
@@ -63,10 +72,10 @@ export function subjectOf ({ tenant, collection, key, pattern, shared, ring }: P
 function differenceOf (change: PlannedChange): Difference {
   const name = subjectOf(change)
   if (isRemoval(change)) return { name, type: 'removed' }
-  const data = change.data ?? change.schema
-  const after = data == null ? undefined : new RawJson(data)
-  if (change.before === undefined) return { name, type: 'added', after }
-  return { name, type: 'changed', before: new RawJson(change.before), after }
+  const versions = [change.before, change.data ?? change.schema ?? undefined]
+  const shown = change.key === undefined ? versions : hideSecrets(change.key, versions)
+  const [before, after] = shown.map((json) => json && new RawJson(json))
+  return before === undefined ? { name, type: 'added', after } : { name, type: 'changed', before, after }
 }
 
 function linesOf ({ name, type, before, after }: Difference): string[] {
@@ -74,6 +83,10 @@ function linesOf ({ name, type, before, after }: Difference): string[] {
   if (type !== 'changed') return [after == null ? head : `${head}: ${startOf(after.bytes.toString())}`]
   const { lines } = valueChanges(before!.bytes, after!.bytes, false)
   return [head, ...(lines.length === 0 ? ['other order of members'] : lines).map((line) => `    ${line}`)]
+}
+
+function warningsOf ({ warnings }: CheckedPlan): string[] {
+  return findingSentences(warnings).map((sentence) => `Warning: ${sentence}`)
 }
 
 function notesOf ({ kept, blocked, skipped }: Plan): string[] {

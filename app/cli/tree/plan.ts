@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { parentOf } from '../../../model/names.ts'
+import { isSealed } from '../../../model/sealed/format.ts'
 import { renderChange, type Change } from '../api/change.ts'
 import { isTemporary } from '../terminal/expiry.ts'
 import { emptyCollection, isSameJson, type Collection, type Tree } from './tree.ts'
@@ -165,6 +166,10 @@ export function requestText ({ before, ...change }: PlannedChange): string {
 
 function idOf (changes: PlannedChange[]): string {
   const hash = createHash('sha256')
-  for (const change of changes) hash.update(`${requestText(change)}\n`).update(change.before ?? '').update('\n')
+  for (const change of changes) {
+    // The id is public, so it must not confirm a guess of a secret. The revision also identifies the old value.
+    const before = change.data !== undefined && isSealed(change.data) ? '' : change.before ?? ''
+    hash.update(`${requestText(change)}\n`).update(before).update('\n')
+  }
   return hash.digest('hex').slice(0, 16)
 }

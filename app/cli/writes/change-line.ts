@@ -1,7 +1,8 @@
 import { escapeLine } from '../../../lib/escape-controls.ts'
-import type { RawJson } from '../../../model/json/raw-json.ts'
+import { RawJson } from '../../../model/json/raw-json.ts'
 import { nameOf } from '../api/item.ts'
 import { expiryNote, withNote } from '../terminal/expiry.ts'
+import { hideSecrets } from '../terminal/hide-secrets.ts'
 import { startOf, valueChanges } from '../terminal/value-differences.ts'
 import { describeChange, type ListedChange } from './listed-changes.ts'
 
@@ -13,17 +14,26 @@ export type LineChange = ListedChange & {
   beforeUnknown?: true
 }
 
-/** Describes a change in one line without styles and control characters, such as `~ acme/env/WORKERS: 4 → 8`. */
+/** Describes a change in one line without secrets, styles and control characters, such as `~ acme/env/A: 4 → 8`. */
 export function changeLine (change: LineChange): string {
   const { type, from, rollout, lease } = change
   const isOverride = rollout !== undefined && lease !== undefined
-  const line = withNote(describe(change), isOverride ? 'staged' : expiryNote(change, type === 'delete'))
+  const line = withNote(describe({ ...change, ...shownValues(change) }), isOverride ? 'staged' : expiryNote(change, type === 'delete'))
   return escapeLine(withNote(line, from && `inherited from ${from}`))
 }
 
 /** Returns a note such as `inherits 100 again from acme` for the deletion of an override. */
-export function inheritanceNote ({ inherited, inheritedFrom }: LineChange): string | undefined {
-  return inherited && `inherits ${shown(inherited)} again from ${inheritedFrom}`
+export function inheritanceNote (change: LineChange): string | undefined {
+  const { inherited } = shownValues(change)
+  return inherited && `inherits ${shown(inherited)} again from ${change.inheritedFrom}`
+}
+
+/** Returns the values of a change with placeholders for secrets. */
+export function shownValues (change: LineChange): Pick<LineChange, 'before' | 'inherited' | 'data'> {
+  if (change.type !== 'put' && change.type !== 'delete') return change
+  const names = (['before', 'inherited', 'data'] as const).filter((name) => change[name] !== undefined)
+  const shown = hideSecrets(change.key ?? '', names.map((name) => change[name]!.bytes))
+  return Object.fromEntries(names.map((name, at) => [name, new RawJson(shown[at]!)]))
 }
 
 function describe (change: LineChange): string {

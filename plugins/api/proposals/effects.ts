@@ -44,12 +44,13 @@ const differences = Type.Array(Type.Object({
 const notes = Type.Array(Type.Object({
   type: Type.Enum([...reviewNoteTypes], {
     description: '`permanent-value-replaced` and `no-value-returns`: the key is deleted after its TTL. `made-permanent` and `lease-removed`: the current value has a TTL or a lease. ' +
-      '`similar-key`: a new key may be misspelt. `no-recipient`: no recipient opens the sealed value. `schema-violated`: in a revert or an undo. Later releases can add types.',
+      '`similar-key`: a new key may be misspelt. `no-recipient`: no recipient opens the sealed value. ' +
+      '`missing-recipient`: some recipients get the sealed value, but cannot open it. `schema-violated`: in a revert or an undo. Later releases can add types.',
   }),
   tenant: Type.String({ description: 'Name of the tenant.' }),
   collection: Type.String({ description: 'Name of the collection.' }),
   key: Type.String({ description: 'Name of the key.' }),
-  detail: Type.Optional(Type.String({ description: 'The similar key, or the broken rule of the schema.' })),
+  detail: Type.Optional(Type.String({ description: 'The similar key, the missing recipients, or the broken rule of the schema.' })),
 }), { description: `The facts about changed keys that only the current data shows, at most ${reviewNotesMax} of each type. Empty unless the proposal is open.` })
 
 export const proposalEffects = Type.Object({
@@ -114,7 +115,7 @@ export function effectsRoute (instance: FastifyInstance): void {
     const record = await findProposal(app, request, request.params.id)
     const content = await readProposalContent(database.store, record.id)
     const reach = await readProposalReach(database, content, (tenant) => app.access.of(request).can('read', tenant))
-    const noted = record.state === 'open' ? await readNotes(request, record, content) : { notes: [] }
+    const noted = record.state === 'open' ? await readNotes(request, record, content, reach) : { notes: [] }
     const checks = await runChecks(request, record, content)
     const found = await app.consumers.list(request.owner, { tenant: 0, includes: (id) => reach.collections.has(id) })
     const planned = record.state === 'open' && record.rollout && await forecastFor(request, content, record.rollout)
@@ -140,15 +141,15 @@ export function effectsRoute (instance: FastifyInstance): void {
   })
 
   async function readNotes (
-    request: FastifyRequest, record: ProposalRecord, content: ProposalContent
+    request: FastifyRequest, record: ProposalRecord, content: ProposalContent, reach: ProposalReach
   ): Promise<{ notes: ReviewNote[], notesTruncated?: true }> {
     const { seesChecks } = new Permitted(app.access.of(request), database.access, record)
     const violations = content.skipsSchemas === true && seesChecks
       ? await readViolationNotes(app, request, finalWrite(record, content, { state: 'applied' }))
       : { notes: [], isTruncated: false }
-    const all = [...await readReviewNotes(database, content), ...violations.notes]
+    const all = [...await readReviewNotes(database, content, reach), ...violations.notes]
     const notes = [...groupBy(all, ({ type }) => type).values()].flatMap((each) => each.slice(0, reviewNotesMax))
-    return { notes, ...(violations.isTruncated || notes.length < all.length) && { notesTruncated: true } }
+    return { notes, ...(violations.isTruncated || reach.isTruncated || notes.length < all.length) && { notesTruncated: true } }
   }
 
   /** Like a dry run, this shows neither hooks nor hidden schemas to a caller who can only read. */

@@ -9,7 +9,7 @@ import { isRolling } from '../../../../model/proposal-record.ts'
 import { callOf, isRejection, openStreamCall, type StreamCall } from '../../api/call.ts'
 import { messageOption } from '../../options/arguments.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
-import { warnAboutValues } from '../../sealing/warnings.ts'
+import { printFindings } from '../../sealing/check-values.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { isTemporary } from '../../terminal/expiry.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
@@ -91,7 +91,8 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
   const send = await openStreamCall(options.url)
   const prepared = await prepare(send, path, tenant, options)
   const { folder, plan, pending } = prepared
-  await warnAboutValues(options.url, plan.changes)
+  // The plan also has the warnings, but it can go to a file.
+  if (!stdout.isTTY) printFindings(plan.warnings)
   if (options.check ?? options.dryRun) return await preview(send, prepared, options)
   await assertCanWait(options, folder.top)
   const removals = plan.changes.filter(isRemoval).length

@@ -13,7 +13,6 @@ import { collectionArgument } from '../../options/arguments.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { addSealOptions, sealSource, type SealOptions } from '../../sealing/seal-source.ts'
-import { assertInheritedStaySealed } from '../../sealing/stays-sealed.ts'
 import { isSubmitted } from '../../api/post-write.ts'
 import { addSubmitOptions, finishSubmission } from '../../writes/submission.ts'
 
@@ -47,7 +46,6 @@ async function run (path: string, target: Target, options: Options): Promise<voi
     await assertCanWait(options, target.tenant)
     const otherValues = new Map<string, number>()
     const sealed = await sealSource(source, target, options)
-    await assertInheritedStaySealed(sealed, target, options.url)
     const written = await apply(sealed, { ...options, onKey: (key, revision) => otherValues.set(key, revision) })
     if (isSubmitted(written)) await finishSubmission(written, options)
     else await waitForConsumers(options, { ...target, ...written, otherValues })

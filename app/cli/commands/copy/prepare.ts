@@ -3,16 +3,18 @@ import { isDecimal, parentOf } from '../../../../model/names.ts'
 import { callOf, nullIfRefused, type StreamCall } from '../../api/call.ts'
 import { findTenant, throwMissing, unlessMissing } from '../../api/place.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
-import { assertPlanStaysSealed } from '../../sealing/stays-sealed.ts'
+import { assertNoRefusedValues, checkValues } from '../../sealing/check-values.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
+import type { CheckedPlan } from '../../tree/describe-plan.ts'
 import { deletionDoubt, ignoredWarnings, placeDoubt } from '../../tree/doubts.ts'
 import { comparePending, listPending, type Pending } from './pending.ts'
-import { planChanges, type Plan } from '../../tree/plan.ts'
+import { planChanges } from '../../tree/plan.ts'
 import { readFolder, type Folder } from '../../tree/read-folder.ts'
 import { readTree, Tree } from '../../tree/tree.ts'
 import { assertFitsOneWrite } from '../../tree/write-limit.ts'
 
 export interface PrepareOptions {
+  url: string
   plan?: string
   delete?: true
   force?: true
@@ -22,7 +24,7 @@ export interface Prepared {
   folder: Folder
   /** Includes the unmanaged parts, because they can inherit values. */
   current: Tree
-  plan: Plan
+  plan: CheckedPlan
   pending: Pending[]
 }
 
@@ -41,7 +43,7 @@ export async function prepare (
   const doubt = options.force ? null : await placeDoubt(folder).catch(explain) ?? deletionDoubt(plan, folder)
   if (doubt !== null) throw new ExplainedError(`nothing was written, because ${doubt}. Check the folder and the tenant. To continue anyway, add --force.`)
   assertFitsOneWrite(plan.changes, folder)
-  assertPlanStaysSealed(plan.changes)
+  assertNoRefusedValues(plan.warnings)
   return prepared
 }
 
@@ -64,7 +66,8 @@ async function compare (
   const pending: Pending[] = []
   for (const each of listed) pending.push(await comparePending(send, each, folder, deletes))
   const plan = planChanges(folder.tree, folder.unmanaged.omitFrom(current), { deletes, parents })
-  return { folder, current, plan, pending }
+  const warnings = plan.changes.length === 0 ? [] : await checkValues(options.url, plan.changes, [{ tenant: top }])
+  return { folder, current, plan: { ...plan, warnings }, pending }
 }
 
 async function missingParents (send: StreamCall, tenant: string): Promise<string[]> {

@@ -20,6 +20,7 @@ import { readJson, readList } from '../../api/raw-json.ts'
 import { describeReach, readReach, withoutRings } from '../../api/reach.ts'
 import { collectionArgument, messageOption } from '../../options/arguments.ts'
 import { callOnce, isRejection, nullIfRefused, openCall, openStreamCall } from '../../api/call.ts'
+import { warnAboutValues } from '../../sealing/check-values.ts'
 import { addNodeCommand } from '../../options/node-options.ts'
 import { collectionPath, tenantPath } from '../../api/paths.ts'
 import type { Change } from '../../api/change.ts'
@@ -61,8 +62,10 @@ Examples:
   addSubmitOptions(addNodeCommand(command, 'share', 'Let all descendants of the tenant read and inherit the keys of a collection'))
     .addArgument(collectionArgument()).addOption(messageOption())
     .option('-n, --dry-run', 'Only check that the cluster would accept the change')
-    .action((target: Target, options: Options) => (
-      options.dryRun ? previewShare(target, options) : setSharing(true, target, options)))
+    .action(async (target: Target, options: Options) => {
+      await warnAboutValues(options.url, [sharingChange(true, target)], [target])
+      await (options.dryRun ? previewShare(target, options) : setSharing(true, target, options))
+    })
   addSubmitOptions(addNodeCommand(command, 'unshare', 'Stop sharing a collection. Prints the keys that the descendants lose.'))
     .addArgument(collectionArgument()).addOption(messageOption())
     .option('-n, --dry-run', 'Only print the tenants that would lose each key')

@@ -21,7 +21,8 @@ import { isTemporary } from '../../terminal/expiry.ts'
 import { assertCanSubmitEdit, patchValue, putValue, type WriteOptions } from '../../writes/key-writes.ts'
 import { textToJson } from '../../files/value-input.ts'
 import { shellWord } from '../../../../lib/shell-word.ts'
-import { assertNotSealed, warnAboutValues } from '../../sealing/warnings.ts'
+import { assertNotSealed } from '../../sealing/assert-not-sealed.ts'
+import { warnAboutValues } from '../../sealing/check-values.ts'
 import { isSubmission } from '../../api/post-write.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
 import { withRollout } from '../../api/with-rollout.ts'
@@ -64,7 +65,7 @@ async function run (target: Target, key: string, options: WriteOptions): Promise
   const draft = await createDraft(directory, key, stored.data.bytes)
   try {
     await editAndSave(draft, async (data) => {
-      await warnAboutValues(options.url, [{ ...target, key, data }])
+      await warnAboutValues(options.url, [{ type: 'put', ...target, key, data }])
       await withRollout(options, (options) => save(target, key, stored, data, options))
     })
   } catch (error) {

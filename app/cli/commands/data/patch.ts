@@ -11,7 +11,8 @@ import { addNodeOptions } from '../../options/node-options.ts'
 import { forOption, ttlOption } from '../../options/duration.ts'
 import { assertCanSubmitEdit, dryRunOption, patchValue, putValue, type WriteOptions } from '../../writes/key-writes.ts'
 import { readJson } from '../../files/value-input.ts'
-import { assertNotSealed, warnAboutValues } from '../../sealing/warnings.ts'
+import { assertNotSealed } from '../../sealing/assert-not-sealed.ts'
+import { warnAboutValues } from '../../sealing/check-values.ts'
 import { isSubmission } from '../../api/post-write.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
 import { withRollout } from '../../api/with-rollout.ts'
@@ -55,7 +56,7 @@ async function run (
   // A patch would put its members beside the ciphertext, in plain text.
   const current = await findEffective(await openStreamCall(url), target, key)
   if (current !== null) assertNotSealed(current.data.bytes)
-  await warnAboutValues(url, [{ ...target, key, data: Buffer.from(text) }])
+  await warnAboutValues(url, [{ type: 'put', ...target, key, data: Buffer.from(text) }])
   await withRollout(options, async (options) => {
     await (options.dryRun ?? isSubmission(options) ? putPatched : patchValue)(target, key, type, text, options)
   })

@@ -12,8 +12,7 @@ import { hintAtSimilarKey } from '../../writes/similar-key-hint.ts'
 import { readJson, readText } from '../../files/value-input.ts'
 import { recipientsOption, type RecipientOptions } from '../../sealing/recipients.ts'
 import { sealInput } from '../../sealing/seal-input.ts'
-import { confirmPlainText } from '../../sealing/confirm-plain.ts'
-import { warnAboutValues } from '../../sealing/warnings.ts'
+import { checkPut } from '../../sealing/check-put.ts'
 import { isSubmission } from '../../api/post-write.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
 import { withRollout } from '../../api/with-rollout.ts'
@@ -67,9 +66,8 @@ async function run (
   if (options.recipients && !options.seal) command.error('--recipients needs --seal')
   const data = options.seal
     ? await sealInput(target, key, argument, options)
-    : await readPlain(argument, options, command)
-  await confirmPlainText(options.url, target, key, data)
-  await warnAboutValues(options.url, [{ ...target, key, data }])
+    : await readPlain(key, argument, options, command)
+  await checkPut(options.url, target, key, data)
   await hintAtSimilarKey(target, key, options)
   await withRollout(options, async (options) => {
     if (options.dryRun ?? isSubmission(options)) await warnAboutTemporaryValue(target, key, options)
@@ -77,12 +75,14 @@ async function run (
   })
 }
 
-async function readPlain (argument: string | undefined, options: Options, command: Command): Promise<Buffer> {
+async function readPlain (
+  key: string, argument: string | undefined, options: Options, command: Command
+): Promise<Buffer> {
   const { file, text } = options
   if (argument === undefined && file === undefined) command.error(`missing value. Add it as ${text ? 'text' : 'JSON'}, or use --file.`)
   if (argument !== undefined && file !== undefined) command.error('set either a value or --file')
   if (text && argument !== undefined && existsSync(argument)) {
     printWarning(`the value is the text ${JSON.stringify(argument)}. To store the file with this name, add --file.`)
   }
-  return text ? await readText({ argument, file }) : await readJson({ argument, file }, 'value')
+  return text ? await readText({ argument, file }) : await readJson({ argument, file, key }, 'value')
 }

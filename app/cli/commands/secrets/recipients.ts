@@ -6,11 +6,13 @@ import { Argument, InvalidArgumentError, type Command } from 'commander'
 import type { RegisteredRecipient } from '../../../../presentation/responses.ts'
 import { syncDirectory } from '../../../../lib/disk/directory.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
+import { isWithin } from '../../../../model/names.ts'
 import { keyIdOf } from '../../../../model/sealed/cipher.ts'
-import { isSealed, recipientNamePattern } from '../../../../model/sealed/format.ts'
+import { isSealed, readEnvelope, recipientNamePattern } from '../../../../model/sealed/format.ts'
 import type { PrivateKey, PublicKey } from '../../../../model/sealed/recipient.ts'
 import { callOnce, openStreamCall, RejectedError } from '../../api/call.ts'
 import type { Change } from '../../api/change.ts'
+import { inheriting, isTopLevel } from '../../api/inheritance.ts'
 import { explainOldNode } from '../../api/old-node.ts'
 import { tenantPath } from '../../api/paths.ts'
 import { readPlace } from '../../api/place.ts'
@@ -18,9 +20,10 @@ import { explainPathFailure } from '../../failures/path-failure.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { publicPartOf, readPublicKey } from '../../sealing/key-files.ts'
 import { listRecipients } from '../../sealing/recipients.ts'
-import { warnAboutValues } from '../../sealing/warnings.ts'
+import { warnAboutValues } from '../../sealing/check-values.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
 import { shellWord } from '../../../../lib/shell-word.ts'
 
 export default function recipients (command: Command): void {
@@ -95,7 +98,13 @@ async function register (
 ): Promise<void> {
   const added = await callOnce<RegisteredRecipient>(url, 'PUT', pathOf(tenant, name), { publicKey }).catch(explainOldNode('sealed values'))
   print(added, [added], json)
-  if ((await readSealed(url, tenant)).length === 0) return
+  const sealed = await readSealed(url, added.tenant, true)
+  const shared = sealed.find(({ tenant, data }) => (
+    !isWithin(tenant, added.tenant) && readEnvelope(data!.toString())?.keyIds.includes(added.keyId) === false))
+  if (shared !== undefined) {
+    printWarning(`${tenant} inherits sealed values from ${shared.tenant}. To open them, the recipient must also be registered there, before a reseal.`)
+  }
+  if (!sealed.some((value) => isWithin(value.tenant, added.tenant))) return
   stderr.write(`A new recipient cannot open the existing values. To change that, run: changewell reseal ${shellWord(tenant)} --unseal FILE\n`)
 }
 
@@ -108,12 +117,14 @@ async function remove (tenant: string, name: string, { url, json }: NodeOptions)
 }
 
 /** Only for hints after a successful change, so it ignores errors. An administrator may lack the read role. */
-async function readSealed (url: string, top: string): Promise<Change[]> {
+async function readSealed (url: string, top: string, inherits = false): Promise<Change[]> {
   const sealed: Change[] = []
   try {
-    for await (const { tenant, collection, value } of readPlace(await openStreamCall(url), { tenant: top })) {
+    const send = inheriting(await openStreamCall(url), !inherits || isTopLevel(top))
+    for await (const { tenant, collection, value } of readPlace(send, { tenant: top })) {
       if (value === undefined || !isSealed(value.data)) continue
-      sealed.push({ type: 'put', tenant, collection: collection!, key: value.key, data: Buffer.from(value.data) })
+      const { from = tenant, key, data } = value
+      sealed.push({ type: 'put', tenant: from, collection: collection!, key, data: Buffer.from(data) })
     }
   } catch {}
   return sealed

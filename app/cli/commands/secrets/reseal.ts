@@ -10,6 +10,7 @@ import { nameOf } from '../../api/item.ts'
 import { findPlace, readPlace, type PlaceName } from '../../api/place.ts'
 import { messageOption, placeArgument } from '../../options/arguments.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
+import { warnAboutValues } from '../../sealing/check-values.ts'
 import { readPrivateKey } from '../../sealing/key-files.ts'
 import { unsealOption } from '../../sealing/opener.ts'
 import { hasRecipients, recipientsFor, recipientsOption, type RecipientOptions } from '../../sealing/recipients.ts'
@@ -59,6 +60,7 @@ async function run (name: string, options: Options): Promise<void> {
   const place = await findPlace(callOf(send), name)
   await assertCanWait(options, place.tenant)
   const plan = await planChanges(readPlace(send, place), keys, options)
+  if (plan.changes.length > 0) await warnAboutValues(options.url, plan.changes, [place])
   await withRollout(options, (options) => write(place, plan, options))
 }
 
