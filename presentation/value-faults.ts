@@ -21,7 +21,7 @@ const texts: Record<ValueFault, string> = {
   moved: 'these values were sealed for another collection or key, and cannot be opened: %. Seal them again.',
   'no-recipient': 'no recipient of their tenant can open these sealed values: %. Add the recipient, or run: changewell reseal',
   'missing-recipient': 'some recipients get these sealed values, but cannot open them: %. Their programs reject the whole collection. ' +
-    'Register them in the tenant of the value, and seal it again.',
+    'Seal the values again. If one is inherited, first register the recipients in the tenant that shares it.',
 }
 
 export function isValueFault (type: string): type is ValueFault {

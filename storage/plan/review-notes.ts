@@ -66,12 +66,16 @@ function * endingsOf (current: StoredValue, changes: ProposedChange[]): Generato
 }
 
 /** Stops after one note more than a review lists. */
-async function findRecipientNotes (database: Database, { sealed }: ProposalReach, slices: Slices): Promise<ReviewNote[]> {
+async function findRecipientNotes (
+  database: Database, { sealed }: ProposalReach, slices: Slices
+): Promise<ReviewNote[]> {
   const byGroup = new Map<string[], TenantRecipient[]>()
   const notes: ReviewNote[] = []
   for (const { place, keyIds, readers } of sealed.values()) {
     if (slices.isOver) await slices.next()
-    for (const group of readers) if (!byGroup.has(group)) byGroup.set(group, await recipientsOf(database, group, slices))
+    for (const group of readers) {
+      if (!byGroup.has(group)) byGroup.set(group, await recipientsOf(database, group, slices))
+    }
     const fault = recipientFaultOf(keyIds, readers.flatMap((group) => byGroup.get(group)!))
     if (fault !== null) notes.push({ ...fault, ...place })
     if (notes.filter(({ type }) => type === fault?.type).length > reviewNotesMax) break
@@ -80,7 +84,9 @@ async function findRecipientNotes (database: Database, { sealed }: ProposalReach
 }
 
 /** Returns each key once. A tenant that the write creates gets the recipients of its ancestors. */
-async function recipientsOf ({ catalog, access }: Database, readers: string[], slices: Slices): Promise<TenantRecipient[]> {
+async function recipientsOf (
+  { catalog, access }: Database, readers: string[], slices: Slices
+): Promise<TenantRecipient[]> {
   const found = new Map<string, TenantRecipient>()
   const tenants = new Set(readers)
   // The loop also visits the added names.
@@ -88,7 +94,8 @@ async function recipientsOf ({ catalog, access }: Database, readers: string[], s
     if (slices.isOver) await slices.next()
     if (tenant.includes('/')) tenants.add(parentOf(tenant))
     const node = catalog.tenantByName(tenant)
-    for (const { name, keyId } of node === null ? [] : ownRecipients(access, node)) found.set(keyId, { name, tenant, keyId })
+    if (node === null) continue
+    for (const { name, keyId } of ownRecipients(access, node)) found.set(keyId, { name, tenant, keyId })
   }
   return [...found.values()]
 }

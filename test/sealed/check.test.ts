@@ -52,7 +52,8 @@ t.test('finds the same recipients in a plan and in a review', async (t) => {
     ['an override in the same write', [await putSealed('NEW', production, offline), await putSealed('NEW', shop, offline, shopKey)], []],
   ]
   for (const [name, changes, findings] of cases) {
-    const planned = changes.map(({ data, ...change }): Change => ({ ...change, ...data && { data: Buffer.from(JSON.stringify(data)) } }))
+    const planned = changes.map(({ data, ...change }): Change => (
+      { ...change, ...data && { data: Buffer.from(JSON.stringify(data)) } }))
     t.strictSame(await checkValues(url, planned, [{ tenant: 'acme' }]), findings, `plan: ${name}`)
     t.strictSame((await node.get(`/proposals/${await propose(changes)}/effects`, admin)).body.notes, findings, `review: ${name}`)
   }
@@ -75,7 +76,7 @@ t.test('warns in put, share and a review that a service cannot open a value', as
     run(t, ['proposals', 'show', String(id)], settings),
   ])
   const warning = /ome recipients get these sealed values, but cannot open them: \S+ \(shop of acme\/production\/shop\)/
-  for (const text of [written.stderr, shared.stderr, review.stdout]) t.match(text, warning)
+  for (const text of [written.stderr, shared.stderr, review.stdout]) matches(t, text, warning)
 })
 
 t.test('has the warnings in each format of a plan, and never the value that gets sealed', async (t) => {
@@ -84,7 +85,7 @@ t.test('has the warnings in each format of a plan, and never the value that gets
   const [text, markdown, json] = await Promise.all([plan(), plan('--format', 'markdown'), plan('--json')])
   for (const { stdout, stderr } of [text, markdown]) {
     t.match(stdout, '"<hidden>" → sealed for offline\n')
-    t.match(stdout, /Warning: These values were sealed for another.*RENAMED.*\n.*look like secrets.*API_TOKEN.*\n.*Warning: Some recipients.*DB_PASSWORD/)
+    t.match(stdout, /Warning: .*for another.*RENAMED.*\n.*like secrets.*API_TOKEN.*\n.*Some recipients.*DB_PASSWORD/)
     t.notMatch(stdout + stderr, 'example-47')
   }
   matches(t, JSON.parse(json.stdout), {

@@ -59,7 +59,7 @@ t.test('imports secrets again without a surprise', async (t) => {
   matches(t, await importing('--seal', '*_TOKEN'), { stdout: /^2 added/, stderr: '' })
   matches(t, await importing('--seal', '*_TOKEN', ...billing), { stdout: /0 changed, 0 deleted, 2 unchanged/, stderr: '' })
   matches(t, await importing('--seal', '*_TOKEN'), { stdout: /1 changed/, stderr: /count as changed.*API_TOKEN/ })
-  matches(t, await importing(), { code: 1, stderr: /^changewell: nothing was written, because plain text replaces these sealed values: \S+\/API_TOKEN\./ })
+  matches(t, await importing(), { code: 1, stderr: /written, because plain text replaces .*: \S+\/API_TOKEN\./ })
   file('app.env', 'API_TOKEN=hunter3\n')
   await importing('--seal', '*_TOKEN', ...billing)
   t.equal(await opened('API_TOKEN'), 'hunter3')

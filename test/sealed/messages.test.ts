@@ -38,7 +38,7 @@ t.test('keeps secrets out of the messages for a chat', async (t) => {
     const change = { type: 'data' in values ? 'put' : 'delete', tenant: 'acme', collection: 'env', key, inheritedFrom: 'top', ...raw } as LineChange
     t.equal(changeLine(change).slice(`~ acme/env/${key}: `.length), text)
     const notice = { type: 'write', id: '', timestamp: '', lines: [], page: '', fields: {}, changes: [change], changeCount: 1 }
-    t.notMatch(jsonOf(notice, ''), secrets)
+    t.equal(secrets.exec(jsonOf(notice, '')), null)
   }
 })
 
@@ -81,7 +81,7 @@ t.test('does not repeat a secret in an argument', async (t) => {
   ]
   await Promise.all(cases.map(async ([args, error]) => {
     const { stderr } = await run(t, args)
-    t.match(stderr, error)
-    t.notMatch(stderr, secrets)
+    matches(t, stderr, error)
+    t.equal(secrets.exec(stderr), null)
   }))
 })

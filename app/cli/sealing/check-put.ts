@@ -7,7 +7,7 @@ import type { Target } from '../api/target.ts'
 import { confirm } from '../terminal/confirm.ts'
 import { printFindings, warnAboutValues } from './check-values.ts'
 
-/** Checks one value, and asks a person before plain text replaces a sealed one. A plain value in a script needs no request. */
+/** Checks one value, and asks a person before plain text replaces a sealed one. Scripts save that request. */
 export async function checkPut (url: string, target: Target, key: string, data: Buffer): Promise<void> {
   if (isSealed(data)) return await warnAboutValues(url, [{ type: 'put', ...target, key, data }], [target])
   const current = stderr.isTTY ? await findEffective(await openStreamCall(url), target, key) : null

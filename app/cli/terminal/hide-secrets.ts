@@ -22,7 +22,7 @@ export function hideSecrets (key: string, versions: Versions, depth = 0): Versio
   const objects = hasSealed || depth === depthMax ? null : objectsOf(versions)
   if (objects === null) {
     const first = versions.find((json) => json && !isSealed(json))
-    return versions.map((json) => json === undefined || isSealed(json) ? json : json.equals(first!) ? hidden : otherHidden)
+    return versions.map((json) => !json || isSealed(json) ? json : json.equals(first!) ? hidden : otherHidden)
   }
   const names = new Set(objects.flatMap((members) => [...members?.keys() ?? []]))
   const shown = new Map([...names].map((name) => (

@@ -149,7 +149,8 @@ export function effectsRoute (instance: FastifyInstance): void {
       : { notes: [], isTruncated: false }
     const all = [...await readReviewNotes(database, content, reach), ...violations.notes]
     const notes = [...groupBy(all, ({ type }) => type).values()].flatMap((each) => each.slice(0, reviewNotesMax))
-    return { notes, ...(violations.isTruncated || reach.isTruncated || notes.length < all.length) && { notesTruncated: true } }
+    const isTruncated = violations.isTruncated || reach.isTruncated || notes.length < all.length
+    return { notes, ...isTruncated && { notesTruncated: true } }
   }
 
   /** Like a dry run, this shows neither hooks nor hidden schemas to a caller who can only read. */
