@@ -69,6 +69,8 @@ t.test('warns about a secret that the patterns have missed', async (t) => {
   const env = file('mixed.env', 'A_PASSWORD=a\nb_password=b\n')
   const { stderr } = await run(['import', env, config, '--seal', '*_PASSWORD', '--dry-run'])
   t.match(stderr, /match no --seal, and stay plain text: b_password\./)
+  t.match(stderr, /b_password: "<hidden>"\n/)
+  t.match((await run(['put', config, 'b_password', '"b"', '--dry-run'])).stdout, /b_password: "<hidden>"\n/)
 })
 
 t.test('exports opened values to a private file', async (t) => {

@@ -2,6 +2,7 @@ import { createPrivateKey } from 'node:crypto'
 import t from 'tap'
 import { jsonOf } from '../../app/cli/commands/data/notices/notice.ts'
 import { withoutSecrets } from '../../app/cli/failures/without-secrets.ts'
+import { readPrivateKey } from '../../app/cli/sealing/key-files.ts'
 import { planChanges } from '../../app/cli/tree/plan.ts'
 import { emptyCollection, Tree } from '../../app/cli/tree/tree.ts'
 import { changeLine, type LineChange } from '../../app/cli/writes/change-line.ts'
@@ -10,6 +11,8 @@ import { describeViolation } from '../../model/schema-violation.ts'
 import { seal } from '../../model/sealed/cipher.ts'
 import { effectiveLines } from '../../presentation/review.ts'
 import { run } from '../app/command.ts'
+import { freePort } from '../support/free-port.ts'
+import { matches } from '../support/matches.ts'
 import { newRecipient } from './keys.ts'
 
 const recipient = newRecipient('web')
@@ -73,14 +76,17 @@ t.test('does not repeat a secret in an argument', async (t) => {
   t.equal(withoutSecrets("unknown option '-hunter2'\n"), "unknown option '<hidden>'\n")
   t.equal(withoutSecrets('cannot use https://ann:hunter2@example.com'), 'cannot use https://<hidden>@example.com')
   t.equal(withoutSecrets(`cw_${'hunter2'.repeat(6)} does not exist`), '<hidden> does not exist')
+  for (const path of [pem, JSON.stringify(privateKey), btoa(pem), 'hunter2'.repeat(40)]) {
+    await t.rejects(readPrivateKey(path), /^a path is too long, or contains a key\. [\w ]+\.$/)
+  }
   const cases: Array<[string[], RegExp]> = [
     [['put', 'acme/env', 'A', '--text', pem], /unknown option '<hidden>'/],
     [['put', 'acme/env', 'DB_PASSWORD', 'hunter2'], /not valid JSON.*--seal/],
-    [['reseal', 'acme', '--unseal', JSON.stringify(privateKey)], /"d":"<hidden>".* does not exist/],
-    [['reseal', 'acme', '--unseal', 'hunter2'.repeat(40)], /path is too long/],
+    [['put', JSON.stringify(privateKey), 'A', '1'], /"d":"<hidden>".* is invalid/],
   ]
+  const settings = { CHANGEWELL_URL: `http://127.0.0.1:${await freePort()}` }
   await Promise.all(cases.map(async ([args, error]) => {
-    const { stderr } = await run(t, args)
+    const { stderr } = await run(t, args, settings)
     matches(t, stderr, error)
     t.equal(secrets.exec(stderr), null)
   }))

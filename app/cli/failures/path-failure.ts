@@ -3,6 +3,9 @@ import { dirname } from 'node:path'
 import { BackupError } from '../../../formats/backup/members.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 
+/** The start of a PEM file or a JSON Web Key, also in Base64. */
+const keyContent = /-----BEGIN |"kty"|^LS0tLS1CRUdJT|^eyJrdHki/
+
 /**
  * Explains why a command could not read or write a file or directory. Returns other errors unchanged.
  *
@@ -15,9 +18,11 @@ export function explainPathFailure (error: unknown, path: string): unknown {
   if (['ENOSPC', 'EDQUOT', 'EFBIG'].includes(code) || /no space left/i.test(message)) {
     return new ExplainedError(`no disk space left for ${path}. Free some space, or choose another disk.`)
   }
+  if (code === 'ENAMETOOLONG' || (code === 'ENOENT' && keyContent.test(path))) {
+    return new ExplainedError('a path is too long, or contains a key. Pass the name of a file instead of its content.', 2)
+  }
   switch (code) {
     case 'ENOENT': return new ExplainedError(`${existsSync(dirname(path)) ? path : dirname(path)} does not exist. Check the path.`)
-    case 'ENAMETOOLONG': return new ExplainedError('a path is too long. Pass the name of a file instead of its content.', 2)
     case 'EISDIR': return new ExplainedError(`${path} is a directory. Choose a file.`)
     case 'EEXIST': return new ExplainedError(`${path} is a file. Choose a directory.`)
     case 'ELOOP': return new ExplainedError(`${path} is a symbolic link to itself. Choose another path.`)

@@ -19,6 +19,7 @@ import { describeReach, readReach, withReach } from '../api/reach.ts'
 import { openStreamCall, RejectedError } from '../api/call.ts'
 import { keyPath } from '../api/paths.ts'
 import { endText, isTemporary } from '../terminal/expiry.ts'
+import { shownValues } from './change-line.ts'
 import { describeChange, type ListedChange } from './listed-changes.ts'
 import { isSubmission, isSubmitted, postWrite, type SubmitOptions } from '../api/post-write.ts'
 import { printStaging } from '../terminal/staging.ts'
@@ -161,8 +162,12 @@ export async function previewChanges (changes: Change[], options: WriteOptions):
   }
   const reach = await readReach(url, changes)
   if (json) stdout.write(`${withReach(`{"changes":[${listed.map(toJsonText).join()}]}`, reach)}\n`)
-  else stdout.write(`${listed.map((change) => describeChange(change)).join('')}${describeReach(reach)}Nothing was written.\n`)
+  else stdout.write(`${listed.map(describeWithoutSecrets).join('')}${describeReach(reach)}Nothing was written.\n`)
   printStaging(checked)
+}
+
+function describeWithoutSecrets (change: ListedChange): string {
+  return describeChange({ ...change, ...shownValues(change) })
 }
 
 function currentFields (current: EffectiveValue | null, type: Change['type']): Partial<ListedChange> {
