@@ -25,7 +25,7 @@ export async function readValues (
 ): Promise<{ values: Map<string, string>, warnings: string[] }> {
   const format = formatOf(name)
   if (format === null) throw new Error(`${name} has an unknown format. Choose a ${extensions} file.`)
-  const { json, warnings } = await convert(bytes, format, name, documents)
+  const { json, warnings } = await convert(bytes, format, name, { documents })
   await checkSyntax(json, name)
   try {
     const values = membersOf(compactJson(json))

@@ -62,9 +62,10 @@ export function compactJson (text: Buffer): Buffer {
 /**
  * Splits an object into the names and the JSON texts of its members. Returns null for other values.
  *
+ * @param countMax after one more member, the rest of the text is not read
  * @throws Problem INVALID_JSON with the offset in bytes
  */
-export function splitMembers (text: Buffer): Map<string, Buffer> | null {
+export function splitMembers (text: Buffer, countMax = Infinity): Map<string, Buffer> | null {
   checkEncoding(text)
   const scanner = new Scanner(text)
   if (scanner.next() !== openBrace) return null
@@ -78,6 +79,7 @@ export function splitMembers (text: Buffer): Map<string, Buffer> | null {
     if (members.has(name)) scanner.fail(`duplicate member ${JSON.stringify(name.slice(0, 64))}`, start)
     scanner.colon()
     members.set(name, opaque.read(text.length)!.bytes)
+    if (members.size > countMax) return members
   }
   if (scanner.next() !== endOfBody) scanner.fail('unexpected content after the value')
   return members

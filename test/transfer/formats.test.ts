@@ -1,7 +1,9 @@
 import { test } from 'tap'
 import { convert } from '../../formats/config/parse/convert.ts'
 import { matches } from '../support/matches.ts'
-import { readContent } from './values-in-files.ts'
+import { tempDir } from '../support/temp-dir.ts'
+import { withFiles } from '../tree/folders.ts'
+import { readContent, readPath } from './values-in-files.ts'
 
 const samples = {
   'x.json': '{\n"a": "grün 😀",\n"b": "2"\n}\n',
@@ -98,6 +100,23 @@ test('accepts many aliases, but limits the size of the result and of the file', 
   await t.rejects(readContent(t, 'x.yaml', Buffer.alloc(64 * 2 ** 20 + 1, '#')), { message: /x\.yaml is larger than 64 MiB/ })
   await t.rejects(readContent(t, 'x.yaml', '- 1\n'.repeat(2_500_000)), { message: /x\.yaml: the file has too many values/ })
   await t.rejects(readContent(t, 'x.yaml', 'a: *.js'), { message: /x\.yaml:1: the alias \*\.js has no anchor/ })
+})
+
+test('rejects what Git can check out in place of the content', async (t) => {
+  const pointer = `version https://git-lfs.github.com/spec/v1\noid sha256:${'4d'.repeat(32)}\nsize 12345\n`
+  for (const name of Object.keys(samples)) {
+    await t.rejects(readContent(t, name, pointer), { message: / is a Git LFS pointer/ }, name)
+  }
+  const folder = withFiles(tempDir(t), { 'page.html': pointer.replaceAll('\n', '\r\n') })
+  await t.rejects(readPath(folder, { allFiles: true }), { message: /page\.html is a Git LFS pointer/ })
+  const others: Array<[string, RegExp]> = [
+    ['/annex/objects/SHA256E-s9--4d.properties\n', /is a git-annex pointer/],
+    ['\0GITCRYPT\0abc', /is encrypted with git-crypt/],
+    ['../common/web.properties', /:1: the file contains only a path/],
+    ['a=1\n<<<<<<< HEAD\nb=1\n=======\nb=2\n>>>>>>> main\n', /:2: the file has a marker of a merge conflict/],
+  ]
+  for (const [content, message] of others) await t.rejects(readContent(t, 'x.properties', content), { message })
+  t.strictSame((await readContent(t, 'x.properties', 'version 2\noid=a.properties')).values, { oid: '"a.properties"', version: '"2"' })
 })
 
 test('keeps all digits and the dates of TOML files', async (t) => {

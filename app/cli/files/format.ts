@@ -4,6 +4,8 @@ import { ExplainedError } from '../../../lib/explained-error.ts'
 import { bytesMax, convert } from '../../../formats/config/parse/convert.ts'
 import type { Selection } from '../../../formats/config/parse/documents.ts'
 import type { Format } from '../../../formats/config/parse/format.ts'
+import { lineOf } from '../../../formats/config/parse/line-error.ts'
+import { keysMax, memoryBytes } from './available-memory.ts'
 import { printWarning } from '../terminal/print-warning.ts'
 import { withInvisibleHint } from '../../../formats/config/parse/invisible.ts'
 
@@ -32,10 +34,12 @@ export function toJson (content: Buffer, format: Format, path: string, options: 
  * Converts the content of a file to the names and the JSON texts of its members. Returns null if the file does not
  * contain an object. Parameters and errors are as for `toJson`.
  */
-export function toMembers (
+export async function toMembers (
   content: Buffer, format: Format, path: string, options: ParseOptions
 ): Promise<Map<string, Buffer> | null> {
-  return parse(content, format, path, options, splitMembers)
+  const members = await parse(content, format, path, options, (json) => splitMembers(json, keysMax))
+  if (members === null || members.size <= keysMax) return members
+  throw new ExplainedError(`${path} has too many keys for the available memory. Split the file.`)
 }
 
 async function parse<Result> (
@@ -53,7 +57,7 @@ async function parse<Result> (
   }
   // The messages for the other formats contain only names.
   const hides = hasSecrets === true && format !== 'env' && format !== 'properties'
-  const { json, warnings } = await convert(content, format, path, documents).catch((error: Error) => {
+  const { json, warnings } = await convert(content, format, path, { documents, memoryBytes }).catch((error: Error) => {
     throw hides ? new ExplainedError(withoutContent(error.message, path, `invalid ${format.toUpperCase()}`)) : error
   })
   for (const warning of warnings) warn(hides ? withoutContent(warning, path, 'ambiguous text') : warning)
@@ -68,7 +72,7 @@ async function parse<Result> (
 /** Keeps only the position of a message, unless it is about the whole file or its encoding. */
 function withoutContent (message: string, path: string, fact: string): string {
   const rest = message.slice(path.length)
-  if (/^( |:\d+: the (file has|character in column) |: \d+ more warnings)/.test(rest)) return message
+  if (/^( |(:\d+)?: the (file has|character in column) |: \d+ more warnings)/.test(rest)) return message
   const line = /(?:^:| at line )(\d+)/.exec(rest)?.[1]
   return `${path}${line === undefined ? '' : `:${line}`}: ${fact}. Check the syntax, and write the value in quotes. ` +
     'The details are hidden, because they can contain a secret.'
@@ -79,7 +83,7 @@ function explained (error: unknown, json: Buffer, format: Format, path: string):
   if (!(error instanceof Problem)) return error
   const { reason, offset = 0 } = (error as Problem<'INVALID_JSON'>).params
   if (format !== 'json') return new ExplainedError(`${path}: ${reason}`)
-  const line = json.toString('latin1', 0, offset).split('\n').length
+  const line = lineOf(json.toString('latin1', 0, offset), offset)
   const message = `${path}:${line}: invalid JSON: ${reason.replace('the body', 'the file')}`
   // A UTF-8 character has at most four bytes.
   return new ExplainedError(withInvisibleHint(message, json.toString('utf8', offset, offset + 4), 0))

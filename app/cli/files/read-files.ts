@@ -5,11 +5,14 @@ import { ExplainedError } from '../../../lib/explained-error.ts'
 import type { Item, Source, Value } from '../api/item.ts'
 import { isTextFile, keyOfPath } from '../../../formats/config/file-names.ts'
 import { extensions, formatOf, toJson, toMembers, type ParseOptions } from './format.ts'
+import { memoryBytes } from './available-memory.ts'
 import { listFolder } from './list-folder.ts'
 import { checkSize } from '../../../formats/config/parse/convert.ts'
 import { decodeText, encodingOf } from '../../../formats/config/parse/decode-text.ts'
 import type { Selection } from '../../../formats/config/parse/documents.ts'
 import { flatten } from '../../../formats/config/parse/dotted-keys.ts'
+import { fitsMemory } from '../../../formats/config/parse/memory.ts'
+import { assertNoPlaceholder } from '../../../formats/config/parse/placeholder.ts'
 import { jsonOf, treeOf } from '../../../formats/config/parse/tree.ts'
 import type { Target } from '../api/target.ts'
 
@@ -60,7 +63,7 @@ export async function openFiles (path: string, target: Target, options: FileOpti
   const files: Files = { async * source () { yield * items }, warnings, hidden: [], others: [] }
   if (!(await stat(path)).isDirectory()) {
     const values = await readMembers(path, parsing)
-    for (const value of options.flatten ? flattened(values, path) : values) {
+    for (const value of options.flatten ? await flattened(values, path) : values) {
       items.push({ place: path, ...target, value })
     }
     return files
@@ -83,6 +86,7 @@ async function readValue (path: string, options: Required<ParseOptions>): Promis
   if (!(await stat(path)).isFile() && isTextFile(path)) throw new ExplainedError(`${path} is not a regular file. Remove or hide it.`)
   const content = await readContent(path)
   if (!isTextFile(path)) return toJson(content, formatOf(path)!, path, options)
+  assertNoPlaceholder(content, path)
   checkSize(content, 'text', path)
   const text = decodeText(content, path, 'keep')
   if (text.includes('\0')) throw new ExplainedError(`${path} is a binary file. Remove or hide it.`)
@@ -104,7 +108,11 @@ function readContent (path: string): Promise<Buffer> {
   })
 }
 
-function flattened (values: Value[], path: string): Value[] {
+async function flattened (values: Value[], path: string): Promise<Value[]> {
+  const json = Buffer.concat(values.map(({ data }) => data))
+  if (json.length > memoryBytes / 8 || !await fitsMemory(json.toString(), 'json', memoryBytes)) {
+    throw new ExplainedError(`${path} has too many values for the available memory. Split the file, or remove --flatten.`)
+  }
   try {
     const flat = flatten(new Map(values.map(({ key, data }) => [key, treeOf(data.toString())])))
     return [...flat].map(([key, tree]) => ({ key, data: Buffer.from(jsonOf(tree)) }))

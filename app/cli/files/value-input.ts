@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises'
 import { stdin } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import { extensions } from '../../../formats/config/parse/format.ts'
+import { assertNoPlaceholder } from '../../../formats/config/parse/placeholder.ts'
 import { compactJson } from '../../../model/json/envelope.ts'
 import { valueOfText } from '../../../model/json/text-value.ts'
 import { Problem } from '../../../model/problem.ts'
@@ -44,8 +45,10 @@ export async function readJson ({ argument, file, key = '' }: ValueInput, noun: 
 /** Returns the JSON string with exactly the bytes of the input. */
 export async function readText ({ argument, file }: ValueInput): Promise<Buffer> {
   if (argument === '-' || file === '-') return textToJson(await buffer(stdin), 'standard input')
-  if (file !== undefined) return textToJson(await readInput(file), file)
-  return valueOfText(Buffer.from(await checked(argument!)))
+  if (file === undefined) return valueOfText(Buffer.from(await checked(argument!)))
+  const content = await readInput(file)
+  assertNoPlaceholder(content, file)
+  return textToJson(content, file)
 }
 
 /** @param name the source of the text, for errors */

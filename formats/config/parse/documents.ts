@@ -9,8 +9,11 @@ export interface Document {
   read: () => Tree
 }
 
-/** The documents to merge, in this order. The first document is 1. */
-export type Selection = number[] | 'all'
+/**
+ * The documents to merge, in this order. The first document is 1. `each` merges nothing: the result is an object with
+ * the documents by their first lines. `only` is for a command that cannot choose.
+ */
+export type Selection = number[] | 'all' | 'each' | 'only'
 
 /**
  * Returns the value of a file with at least one document.
@@ -20,6 +23,7 @@ export type Selection = number[] | 'all'
 export function selectDocuments (
   text: string, documents: Document[], selection: Selection | undefined, warn: Warn
 ): Tree {
+  if (selection === 'each') return byLine(text, documents)
   const [first, second] = documents
   if (second === undefined) {
     // A folder can contain files with one document and files with several.
@@ -31,6 +35,7 @@ export function selectDocuments (
     throw new LineError(`the file has ${documents.length} documents, at lines ${lines}${documents.length > 10 ? ', ...' : ''}. ${fix}`, second.offset)
   }
   if (selection === undefined) return fail('Choose one with `import --documents 1`, or merge them with `--documents 1,2` or `--documents all`.')
+  if (selection === 'only') return fail('Keep one document in each file. If they are profiles of Spring, use `apply --spring`.')
   const chosen = selection === 'all'
     ? documents
     : selection.map((number) => documents[number - 1] ?? fail(`Remove ${number} from --documents.`))
@@ -40,4 +45,13 @@ export function selectDocuments (
     return tree
   })
   return trees.reduce(merge)
+}
+
+function byLine (text: string, documents: Document[]): Tree {
+  let [line, start] = [1, 0]
+  return new Map(documents.map(({ offset, read }) => {
+    line += lineOf(text.slice(start), offset - start) - 1
+    start = offset
+    return [String(line), read()]
+  }))
 }

@@ -14,5 +14,7 @@ export type Warn = (message: string, offset: number) => void
 
 /** Returns the line of a position. The first line is 1. */
 export function lineOf (text: string, offset: number): number {
-  return text.slice(0, offset).split(/\r\n?|\n/).length
+  let line = 1
+  for (const ends = text.slice(0, offset).matchAll(/\r\n?|\n/g); ends.next().done !== true;) line++
+  return line
 }

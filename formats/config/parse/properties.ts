@@ -9,6 +9,12 @@ const falseSpace = new RegExp(`^[ \\t]*${invisible}`, 'mu')
 
 /** Returns the documents of a Java .properties file. As in Spring Boot, the comment `#---` starts a new document. */
 export function parseProperties (text: string, warn: Warn): Document[] {
+  // Java accepts any line, so it would read both as keys without values.
+  const conflict = /^(<{7}|>{7}) /m.exec(text)
+  if (conflict !== null) throw new LineError('the file has a marker of a merge conflict. Resolve the conflict.', conflict.index)
+  if (/^[^\s=:#!]+\.properties$/.test(text)) {
+    throw new LineError('the file contains only a path, like a link that Git has checked out as text. Set core.symlinks to true.', 0)
+  }
   const parts: Array<Array<Required<Pair>>> = [[]]
   for (const line of parseLines(text, true)) {
     if (line.type === 'PAIR') parts.at(-1)!.push(line as Required<Pair>)

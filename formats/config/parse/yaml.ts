@@ -4,17 +4,13 @@ import { LineError, type Warn } from './line-error.ts'
 import type { Members, Tree } from './tree.ts'
 import { doubtOf, doubtOfKey, textOf, yamlOptions } from './yaml-scalar.ts'
 
-/** Maximum length of all values as JSON. A few aliases can multiply the length. */
-const lengthMax = 64 * 2 ** 20
-
-/** The library needs about 250 bytes for each token, and the heap of Node.js has at most 4 GiB by default. */
-const tokensMax = 12_000_000
+const MiB = 2 ** 20
 
 /** Returns the documents of a YAML file, without empty documents. An empty file has the value null. */
-export function parseYaml (text: string, warn: Warn): Document[] {
-  if (hasTooManyTokens(text)) throw new Error('the file has too many values for YAML. Split the file, or use plain JSON.')
-  const reader = new Reader(warn)
-  const documents = parseAllDocuments(text, { ...yamlOptions, merge: true, intAsBigInt: true })
+export function parseYaml (text: string, warn: Warn, memoryBytes: number): Document[] {
+  // A few aliases can multiply the length of the values, and the result is copied several times.
+  const reader = new Reader(warn, Math.min(64, Math.ceil(memoryBytes / 16 / MiB)) * MiB)
+  const documents = parseDocuments(text, memoryBytes)
     .filter((document) => !isEmpty(document))
     .map((document) => ({ offset: (document.contents ?? document).range[0], read: () => reader.read(document) }))
   if (documents.length > 0) return documents
@@ -22,12 +18,26 @@ export function parseYaml (text: string, warn: Warn): Document[] {
   return [{ offset: 0, read: () => 'null' }]
 }
 
-function hasTooManyTokens (text: string): boolean {
-  // A character is at most two tokens.
-  if (text.length * 2 <= tokensMax) return false
-  const tokens = new Lexer().lex(text)
-  for (let count = 0; count <= tokensMax; count++) if (tokens.next().done === true) return false
-  return true
+/** Yields the bytes that `parseYaml` needs for each part of a text. */
+export function * memoryCosts (text: string): Generator<number> {
+  yield text.length * 8
+  for (const token of new Lexer().lex(text)) {
+    // The library appends each character of a text in double quotes on its own, and splits other texts into lines.
+    yield 340 + (token.startsWith('"') ? token.length * 40 : 0)
+    for (let at = token.indexOf('\n', 1); at !== -1; at = token.indexOf('\n', at + 1)) yield 200
+  }
+}
+
+/** Each character can be an error, and the library keeps all errors with their stacks and excerpts. */
+function parseDocuments (text: string, memoryBytes: number): Parsed.Parsed[] {
+  const prettyErrors = text.length * 2000 <= memoryBytes
+  const limit: unknown = Reflect.get(Error, 'stackTraceLimit')
+  Reflect.set(Error, 'stackTraceLimit', 0)
+  try {
+    return parseAllDocuments(text, { ...yamlOptions, merge: true, intAsBigInt: true, prettyErrors })
+  } finally {
+    Reflect.set(Error, 'stackTraceLimit', limit)
+  }
 }
 
 function isEmpty ({ contents, errors }: Parsed.Parsed): boolean {
@@ -44,20 +54,23 @@ interface Anchor {
 /** Converts nodes of the library. Its `toJS` limits the number of aliases, but not the size of the result. */
 class Reader {
   readonly #warn: Warn
+  /** Maximum length of all values as JSON. */
+  readonly #lengthMax: number
   readonly #anchors = new Map<string, Anchor>()
   #version: string | undefined
   /** Approximate length of the JSON text of all values so far. */
   #length = 0
 
-  constructor (warn: Warn) {
+  constructor (warn: Warn, lengthMax: number) {
     this.#warn = warn
+    this.#lengthMax = lengthMax
   }
 
   /** @throws LineError if a value has no exact equivalent in JSON; any Error of the library for invalid YAML */
   read ({ errors, warnings, directives, contents }: Parsed.Parsed): Tree {
     // The library only warns about unknown tags, and reads their values as strings.
     const fault = errors[0] ?? warnings[0]
-    if (fault !== undefined) throw fault
+    if (fault !== undefined) throw fault.linePos === undefined ? new LineError(fault.message, fault.pos[0]) : fault
     this.#anchors.clear()
     this.#version = directives.yaml.explicit === true ? directives.yaml.version : undefined
     return this.#value(contents)
@@ -128,7 +141,7 @@ class Reader {
     if (anchor === undefined) fail(`the alias *${alias.source} has no anchor before it. Add &${alias.source}, or write the value in quotes.`, alias)
     if (anchor.tree === undefined) fail(`the alias *${alias.source} contains itself, which is not possible in JSON.`, alias)
     this.#length += anchor.length
-    if (this.#length > lengthMax) fail(`the aliases expand to more than ${lengthMax / 2 ** 20} MiB. Use fewer aliases.`, alias)
+    if (this.#length > this.#lengthMax) fail(`the aliases expand to more than ${this.#lengthMax / MiB} MiB. Use fewer aliases.`, alias)
     return anchor
   }
 }
