@@ -253,7 +253,8 @@ test('deletes no tenant for an empty subfolder, and names hidden .env files', as
   t.match(stderr, `hidden files are ignored: ${folder}/.env, ${folder}/dev/.env.production. To apply one`)
   rmSync(join(folder, 'teams/pay/web.yaml'))
   const merge = ['apply', folder, 'module', '--delete', '--yes']
-  matches(t, await changewell(...merge), { code: 1, stderr: /teams\/pay is empty, .* so the tenant module\/teams\/pay would be deleted/ })
+  const refusal = /teams\/pay is empty, .* so the tenant module\/teams\/pay would be deleted/
+  matches(t, await changewell(...merge), { code: 1, stderr: refusal })
   renameSync(join(folder, 'teams/pay'), join(folder, 'teams/unused'))
   matches(t, await changewell(...merge), { code: 0, stdout: /^- module\/teams\/pay\/$/m })
 })

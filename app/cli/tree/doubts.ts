@@ -9,14 +9,16 @@ import type { Folder } from './read-folder.ts'
 import { intendedTenant } from './tenant-file.ts'
 
 /** Names the ignored files that are probably configuration. */
-export function ignoredWarnings ({ ignored, hidden }: Folder): string[] {
+export function ignoredWarnings ({ ignored, hidden, isSpring }: Folder): string[] {
   const unknown = ignored.filter((file) => /\.\w+$/.test(file) && !/\.(md|txt)$/i.test(file))
   // Other hidden files, such as .gitlab-ci.yml, belong to tools.
-  const variables = hidden.filter((file) => /^\.env(\.|$)/i.test(basename(file)) && !/\.(example|sample|template)$/i.test(file))
+  const variables = hidden.filter((file) => /^\.env(\.|$)/i.test(basename(file)))
+    .filter((file) => !/\.(example|sample|template)$/i.test(file))
+  const kind = isSpring ? 'in subfolders or with an unknown format' : 'with an unknown format'
   const advice = 'To apply one, name it after its collection, such as web.env or production/web.env'
   return [
-    ...unknown.length > 0 ? [`files with an unknown format are ignored: ${shortList(unknown)}`] : [],
-    ...variables.length > 0 ? [`hidden files are ignored: ${shortList(variables)}. ${advice}`] : [],
+    ...unknown.length > 0 ? [`files ${kind} are ignored: ${shortList(unknown)}`] : [],
+    ...variables.length > 0 && !isSpring ? [`hidden files are ignored: ${shortList(variables)}. ${advice}`] : [],
   ].map(escapeLine)
 }
 

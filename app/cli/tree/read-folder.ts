@@ -1,13 +1,15 @@
 import { stat } from 'node:fs/promises'
-import { basename, relative, sep } from 'node:path'
+import { basename, dirname, join, relative, sep } from 'node:path'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { isTextFile } from '../../../formats/config/file-names.ts'
 import { validateCollectionName, validateKey, validateTenantName } from '../../../model/names.ts'
+import { keysMax } from '../files/available-memory.ts'
 import { listFolder } from '../files/list-folder.ts'
 import { printWarning } from '../terminal/print-warning.ts'
 import { nameOfStem, stemOfFile, tenantStem } from './file-names.ts'
-import { SourceFile } from './source-file.ts'
+import { SourceFile, type CollectionSource } from './source-file.ts'
+import { isSpringFile, readSpringRepository, springCollection, type SpringTenant } from './spring-repository.ts'
 import { emptySettings, parseSettings, type TenantSettings } from './tenant-file.ts'
 import { emptyCollection, Tree, type Collections } from './tree.ts'
 import { Unmanaged } from './unmanaged.ts'
@@ -26,6 +28,7 @@ export interface Folder {
   /** Folders without content. */
   empty: string[]
   unmanaged: Unmanaged
+  isSpring: boolean
 }
 
 export interface TenantSource {
@@ -33,7 +36,13 @@ export interface TenantSource {
   path: string
   settings?: SourceFile
   /** By collection. */
-  files: Map<string, SourceFile>
+  files: Map<string, CollectionSource>
+}
+
+export interface LayoutOptions {
+  /** True for a repository of Spring Cloud Config. */
+  spring?: true
+  springProfiles?: string[]
 }
 
 /** A folder that has a file with a known format, at any depth. Others do not count: Git omits empty folders. */
@@ -41,6 +50,8 @@ interface Directory {
   path: string
   files: string[]
   children: Map<string, Directory>
+  /** The values of `springCollection`. */
+  spring?: CollectionSource
 }
 
 const contradiction = `is listed as unmanaged. Remove its files, or remove its name from the file ${tenantStem}.`
@@ -50,17 +61,37 @@ const contradiction = `is listed as unmanaged. Remove its files, or remove its n
  *
  * @throws ExplainedError with the errors of all files; any error of the file system
  */
-export async function readFolder (path: string, top: string): Promise<Folder> {
+export async function readFolder (path: string, top: string, layout: LayoutOptions = {}): Promise<Folder> {
   if (!(await stat(path)).isDirectory()) {
     throw new ExplainedError(`${path} is not a folder. To write one file to a collection, use: changewell import`, 2)
   }
   const { files, hidden, empty } = listFolder(path)
-  const reader = new Reader({
-    path, top, tree: new Tree(), sources: new Map(), ignored: files.filter(isTextFile), hidden, empty, unmanaged: new Unmanaged(),
-  })
-  await reader.readTenant(top, directoryOf(path, files.filter((file) => !isTextFile(file))))
+  const isSpring = layout.spring === true
+  const isAtTop = (file: string): boolean => dirname(file) === dirname(join(path, 'file')) && !isSettings(file)
+  const springFiles = new Set(isSpring ? files.filter(isAtTop).filter(isSpringFile) : [])
+  const isRead = (file: string): boolean => !isTextFile(file) && (!isSpring || isSettings(file))
+  const directory = directoryOf(path, files.filter(isRead))
+  if (isSpring && springFiles.size === 0) throw new ExplainedError(`${path} contains no .yml, .yaml or .properties file. Check the path.`)
+  if (isSpring) addSpring(directory, await readSpringRepository(path, [...springFiles], layout.springProfiles))
+  const unread = { ignored: files.filter((file) => !isRead(file) && !springFiles.has(file)), hidden, empty }
+  const parts = { tree: new Tree(), sources: new Map(), unmanaged: new Unmanaged() }
+  const reader = new Reader({ path, top, isSpring, ...parts, ...unread })
+  await reader.readTenant(top, directory)
   if (reader.faults.length === 0) return reader.folder
   throw new ExplainedError(`nothing was written, because the files have errors:\n${reader.faults.join('\n')}`)
+}
+
+function isSettings (file: string): boolean {
+  return stemOfFile(basename(file)) === tenantStem
+}
+
+function addSpring (directory: Directory, { source, children }: SpringTenant): void {
+  directory.spring = source
+  for (const [name, tenant] of children) {
+    const child = directory.children.get(name) ?? { path: directory.path, files: [], children: new Map() }
+    directory.children.set(name, child)
+    addSpring(child, tenant)
+  }
 }
 
 function directoryOf (path: string, files: string[]): Directory {
@@ -81,32 +112,32 @@ function directoryOf (path: string, files: string[]): Directory {
 class Reader {
   readonly folder: Folder
   readonly faults: string[] = []
+  #keyCount = 0
 
   constructor (folder: Folder) {
     this.folder = folder
   }
 
-  async readTenant (tenant: string, { path, files, children }: Directory): Promise<void> {
+  async readTenant (tenant: string, { path, files, children, spring }: Directory): Promise<void> {
     const { tree, sources, unmanaged } = this.folder
     const fault = validateTenantName(tenant)
     if (fault !== null) return this.#fail(path, `the tenant ${JSON.stringify(tenant)} ${fault}.`)
     if (sources.has(tenant)) return this.#fail(path, `${sources.get(tenant)!.path} is the same tenant. Remove one of the folders.`)
-    if (unmanaged.has(tenant)) return this.#fail(path, `the tenant ${tenant} ${contradiction}`)
+    if (unmanaged.covers(tenant)) return this.#fail(path, `the tenant ${tenant} ${contradiction}`)
     const source: TenantSource = { path, files: new Map() }
     const collections: Collections = new Map()
     sources.set(tenant, source)
     tree.set(tenant, collections)
-    const isSettings = (file: string): boolean => stemOfFile(basename(file)) === tenantStem
     const settings = await this.#readSettings(files.filter(isSettings), source)
     if (settings.ring && !tenant.includes('/')) this.#fail(await source.settings!.placeOf('ring'), 'a ring needs a parent tenant.')
     if (settings.ring) tree.rings.add(tenant)
     unmanaged.add(tenant, settings)
     const nameOf = (stem: string): string => settings.names.get(stem) ?? nameOfStem(stem)
     for (const file of files.filter((file) => !isSettings(file))) {
-      const name = nameOf(stemOfFile(basename(file)))
-      if (unmanaged.has(tenant, name)) this.#fail(file, `the collection ${JSON.stringify(name)} ${contradiction}`)
-      await this.#readCollection(name, file, collections, source)
+      await this.#addCollection(tenant, nameOf(stemOfFile(basename(file))), file, () => this.#read(file))
     }
+    if (spring !== undefined) await this.#addCollection(tenant, springCollection, path, async () => spring)
+    if (spring !== undefined && children.size > 0) settings.shared.push(springCollection)
     await this.#addSettings(settings, collections, source)
     for (const [stem, child] of children) {
       const name = nameOf(stem.normalize('NFC'))
@@ -125,15 +156,24 @@ class Reader {
     return settings
   }
 
-  async #readCollection (name: string, path: string, collections: Collections, source: TenantSource): Promise<void> {
+  async #addCollection (
+    tenant: string, name: string, path: string, read: () => Promise<CollectionSource | null>
+  ): Promise<void> {
+    const { tree, sources, unmanaged } = this.folder
+    const source = sources.get(tenant)!
+    if (unmanaged.covers(tenant, name)) this.#fail(path, `the collection ${JSON.stringify(name)} ${contradiction}`)
     const fault = validateCollectionName(name)
     if (fault !== null) return this.#fail(path, `the collection ${JSON.stringify(name)} ${fault}.`)
     if (source.files.has(name)) return this.#fail(path, `${source.files.get(name)!.path} is the same collection. Merge the files.`)
     const collection = emptyCollection()
-    collections.set(name, collection)
-    const file = await this.#read(path)
+    tree.get(tenant)!.set(name, collection)
+    const file = await read()
     if (file === null) return
     source.files.set(name, file)
+    this.#keyCount += file.members.size
+    if (this.#keyCount > keysMax) {
+      throw new ExplainedError(`${this.folder.path} has too many keys for the available memory. Apply subfolders one by one.`)
+    }
     for (const [key, data] of file.members) {
       // The maximum length is a setting of the node, so only the node can check it.
       const fault = validateKey(key, Infinity)

@@ -11,9 +11,11 @@ import type { Folder } from './read-folder.ts'
 import { singleFileAdvice } from './write-limit.ts'
 import { postWrite, type SubmitOptions } from '../api/post-write.ts'
 
+type Sources = Pick<Folder, 'sources'>
+
 interface SendOptions extends SubmitOptions {
   /** For the files and lines in errors. */
-  folder: Folder
+  folder: Sources
   dryRun: boolean
   message?: string | undefined
 }
@@ -89,7 +91,7 @@ function idOf ({ tenant, collection, key }: PlannedChange | Violation): string {
   return JSON.stringify([tenant, collection, key])
 }
 
-async function explainViolations ({ violations, truncated }: Violations, { sources }: Folder): Promise<Error> {
+async function explainViolations ({ violations, truncated }: Violations, { sources }: Sources): Promise<Error> {
   const lines = await Promise.all(violations.map(async (violation) => {
     const { tenant, collection, key, pointer, pattern, from } = violation
     const file = sources.get(tenant)?.files.get(collection)
@@ -122,7 +124,7 @@ async function explain (error: RejectedError, changes: PlannedChange[], { folder
 }
 
 /** Returns the start of a message, which is empty for a deletion. */
-async function placeOf (change: PlannedChange, { sources }: Folder): Promise<string> {
+async function placeOf (change: PlannedChange, { sources }: Sources): Promise<string> {
   const { type, tenant, collection, key, pattern, schema } = change
   const source = sources.get(tenant)
   if (type === 'put') return `${await source!.files.get(collection!)!.placeOf(key!)}: `

@@ -11,6 +11,8 @@ import { nameOfStem, stemOfFile, tenantStem } from './file-names.ts'
 import { SourceFile } from './source-file.ts'
 import type { UnmanagedNames } from './unmanaged.ts'
 
+type Members = Map<string, Buffer>
+
 /** The content of the file `_tenant`. */
 export interface TenantSettings {
   /** The tenant that the folder is meant for. Only the top folder needs it. */
@@ -105,7 +107,8 @@ function validateChildName (name: string): string | null {
 }
 
 /** Returns the members of the file. Leaves out empty fields. */
-export function renderSettings ({ tenant, ring, shared, schemas, names, unmanaged }: TenantSettings): Map<string, Buffer> {
+export function renderSettings ({ tenant, ring, shared, schemas, names, unmanaged }: TenantSettings): Members {
+  const lists = Object.entries(unmanaged ?? {}).filter(([, list]) => list.length > 0)
   const objectOf = (members: Array<[string, Buffer | string]>): string => (
     `{${members.map(([name, json]) => `${JSON.stringify(name)}:${json.toString()}`).join()}}`)
   const fields = {
@@ -114,7 +117,7 @@ export function renderSettings ({ tenant, ring, shared, schemas, names, unmanage
     shared: JSON.stringify(shared),
     schemas: objectOf([...schemas].map(([name, patterns]) => [name, objectOf([...patterns])])),
     names: JSON.stringify(Object.fromEntries(names)),
-    unmanaged: JSON.stringify(Object.fromEntries(Object.entries(unmanaged ?? {}).filter(([, list]) => list.length > 0))),
+    unmanaged: JSON.stringify(Object.fromEntries(lists)),
   }
   const filled = Object.entries(fields).filter(([, json]) => !['""', 'false', '[]', '{}'].includes(json))
   return new Map(filled.map(([field, json]) => [field, Buffer.from(json)]))

@@ -25,17 +25,22 @@ export class Unmanaged {
   }
 
   /** Also returns true for the collections and the descendants of an unmanaged tenant. */
-  has (tenant: string, collection?: string): boolean {
+  covers (tenant: string, collection?: string): boolean {
     if (collection !== undefined && this.#collections.get(tenant)?.has(collection)) return true
-    return tenant !== '' && (this.#tenants.has(tenant) || this.has(parentOf(tenant)))
+    return tenant !== '' && (this.#tenants.has(tenant) || this.covers(parentOf(tenant)))
+  }
+
+  /** @deprecated Use `covers`. The linter takes `has` with two arguments for an assertion of tap. */
+  has (tenant: string, collection?: string): boolean {
+    return this.covers(tenant, collection)
   }
 
   /** Returns the managed part of a tree. */
   omitFrom (tree: Tree): Tree {
     const managed = new Tree()
     for (const [tenant, collections] of tree) {
-      if (this.has(tenant)) continue
-      managed.set(tenant, new Map([...collections].filter(([name]) => !this.has(tenant, name))))
+      if (this.covers(tenant)) continue
+      managed.set(tenant, new Map([...collections].filter(([name]) => !this.covers(tenant, name))))
       if (tree.rings.has(tenant)) managed.rings.add(tenant)
     }
     return managed

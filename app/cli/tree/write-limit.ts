@@ -20,7 +20,7 @@ export const singleFileAdvice = 'Write a large file with: changewell import FILE
   'Delete a large tenant or collection with: changewell tenants delete, or changewell collections delete'
 
 /** @throws ExplainedError that says how to divide the work, if the changes do not fit into one write */
-export function assertFitsOneWrite (changes: PlannedChange[], { top, sources }: Folder): void {
+export function assertFitsOneWrite (changes: PlannedChange[], { top, sources, isSpring }: Folder): void {
   const sizes = sizesOf(changes)
   const fits = (tenant: string): boolean => {
     const { changes = 0, bytes = 0 } = sizes.get(tenant) ?? {}
@@ -28,7 +28,9 @@ export function assertFitsOneWrite (changes: PlannedChange[], { top, sources }: 
   }
   if (fits(top)) return
   const total = sizes.get(top)!
-  const parts = [...sources].filter(([tenant]) => sizes.has(tenant) && fits(tenant) && !fits(parentOf(tenant)))
+  // The tenants of a Spring repository have no folders of their own.
+  const subfolders = isSpring ? [] : [...sources]
+  const parts = subfolders.filter(([tenant]) => sizes.has(tenant) && fits(tenant) && !fits(parentOf(tenant)))
     .sort(([a], [b]) => sizes.get(b)!.changes - sizes.get(a)!.changes)
   const commands = parts.slice(0, listedMax).map(([tenant, { path }]) => (
     `  changewell apply ${shellWord(path)} ${shellWord(tenant)}   # ${countText(sizes.get(tenant)!.changes, 'change')}`))
@@ -37,7 +39,7 @@ export function assertFitsOneWrite (changes: PlannedChange[], { top, sources }: 
     `nothing was written, because the plan has ${countText(total.changes, 'change')} and ${bytesText(total.bytes)}. ` +
       `One write has at most ${numberText(importChangesMax)} changes and ${bytesText(importBytesMax)}.`,
     ...parts.length > 0 ? ['Apply subfolders one by one, with the same options:', ...commands] : [],
-    singleFileAdvice,
+    isSpring ? 'Apply the profiles one by one, with --spring-profiles and without --delete.' : singleFileAdvice,
     'Then run this command again for the rest.',
   ].join('\n'))
 }

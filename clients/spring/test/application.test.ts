@@ -18,6 +18,8 @@ import { project } from '../../../test/support/project.ts'
 import { without } from '../../../test/support/requirements.ts'
 import { tempDir } from '../../../test/support/temp-dir.ts'
 import { waitFor } from '../../../test/support/wait-for.ts'
+import { withFiles } from '../../../test/tree/folders.ts'
+import { springFiles } from '../../../test/tree/spring-files.ts'
 import { FaultProxy, hangUp } from '../../contract/fault-proxy.ts'
 import { buildApplication, page } from './build.ts'
 
@@ -211,6 +213,22 @@ t.test('a Spring Boot application', { skip: without('mvn') || mavenRepository.mi
     const { code, stdout, stderr } = await launch('--spring.profiles.active=late').ended
     t.equal(code, 1)
     t.match(stdout + stderr, 'Set them in the file that has spring.config.import')
+  })
+
+  await t.test('gets the same properties from `apply --spring` as from the files', async (t) => {
+    const repository = withFiles(tempDir(t), springFiles)
+    const profiles = ['default', 'docker', 'mysql+docker']
+    t.equal((await site.run(['apply', repository, 'moved', '--spring-profiles', profiles.join()])).code, 0)
+    const starts = profiles.flatMap((profile) => ['order-service', 'mail'].flatMap((name) => [
+      `--spring.config.location=${repository}/ --spring.config.name=application,${name} --spring.profiles.active=${profile.replace('+', ',')}`,
+      `--spring.config.import=changewell:moved/${profile}/${name}/config --changewell.allow-expressions=demo.id`,
+    ]))
+    const printer = join(project, 'clients/spring/test/Printer.java')
+    const { stdout, stderr } = await start(t, starts, { ...settings, CHANGEWELL_URL: site.node.url },
+      { program: ['java', ...javaOptions, '-cp', classPath, printer], cwd: tempDir(t) }).ended
+    const printed = stdout.match(/^Properties: .*demo\.level=.*/gm) ?? []
+    t.equal(printed.length, starts.length, stderr)
+    t.strictSame(printed.filter((_, at) => at % 2 === 1), printed.filter((_, at) => at % 2 === 0))
   })
 
   await t.test('gets an optional import after its start, as an executable jar with TLS, a token and a ring', async (t) => {

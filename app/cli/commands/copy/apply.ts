@@ -1,5 +1,5 @@
 import { stderr, stdout } from 'node:process'
-import { Option, type Command } from 'commander'
+import { InvalidArgumentError, Option, type Command } from 'commander'
 import { count, shortList } from '../../../../lib/amounts.ts'
 import type { Caller, Import, Submitted } from '../../../../presentation/responses.ts'
 import { escapeLine } from '../../../../lib/escape-controls.ts'
@@ -67,6 +67,9 @@ export default function apply (command: Command): void {
     .option('--delete', 'Also delete the tenants, collections, keys, schemas and sharing that only the cluster has')
     .option('--force', 'Accept a folder that names another tenant. With --delete, also one that is empty or lacks more than half of the data.')
     .option('--yes', 'Do not ask for confirmation before deletions')
+    .option('--spring', 'Read a repository of Spring Cloud Config. Each application gets the collection TENANT/PROFILE/APPLICATION/config.')
+    .addOption(new Option('--spring-profiles <list>', 'Like --spring, but with these profiles, such as default,docker,docker+mysql')
+      .argParser(parseProfiles).implies({ spring: true }))
     .addOption(messageOption())
     .addOption(new Option('--format <format>', 'Format of the plan. Markdown fits a comment on a pull request.')
       .choices(['text', 'markdown']).default('text').conflicts('json'))
@@ -81,7 +84,13 @@ Examples:
   changewell apply config acme --delete --dry-run --format markdown
   changewell apply config acme --delete --yes -m 'Release 42' --wait 60s
   changewell apply config acme --stages 5%:10m,25%:30m --dry-run
-  changewell apply config/staging acme/staging`)
+  changewell apply config/staging acme/staging
+  changewell apply spring-config acme --spring`)
+}
+
+function parseProfiles (text: string): string[] {
+  if (/^[^\s,+/]+([,+][^\s,+/]+)*$/.test(text)) return text.split(',')
+  throw new InvalidArgumentError('Separate profiles with commas, and join those that are active together with +.')
 }
 
 async function run (path: string, tenant: string, options: Options): Promise<void> {

@@ -62,7 +62,7 @@ export async function comparePending (
   const pending: Pending = { ...summary, agreed: new Set(), contradicted: [] }
   // The last change of a key counts.
   for (const [key, change] of new Map(changes.map((change) => [keyOf(change), change]))) {
-    if (!isWithin(change.tenant, folder.top) || folder.unmanaged.has(change.tenant, change.collection)) continue
+    if (!isWithin(change.tenant, folder.top) || folder.unmanaged.covers(change.tenant, change.collection)) continue
     const wanted = wantedOf(folder, change)
     if (isTemporary(change) || (wanted === undefined && !deletes)) continue
     const result = isRemoval(change) ? undefined : change.data ?? change.schema ?? present

@@ -9,11 +9,12 @@ import type { CheckedPlan } from '../../tree/describe-plan.ts'
 import { deletionDoubt, ignoredWarnings, placeDoubt } from '../../tree/doubts.ts'
 import { comparePending, listPending, type Pending } from './pending.ts'
 import { planChanges } from '../../tree/plan.ts'
-import { readFolder, type Folder } from '../../tree/read-folder.ts'
+import { readFolder, type Folder, type LayoutOptions } from '../../tree/read-folder.ts'
+import { expressionWarning } from '../../tree/spring-repository.ts'
 import { readTree, Tree } from '../../tree/tree.ts'
 import { assertFitsOneWrite } from '../../tree/write-limit.ts'
 
-export interface PrepareOptions {
+export interface PrepareOptions extends LayoutOptions {
   url: string
   plan?: string
   delete?: true
@@ -33,9 +34,11 @@ export async function prepare (
   send: StreamCall, path: string, tenant: string, options: PrepareOptions
 ): Promise<Prepared> {
   const explain = (error: NodeJS.ErrnoException): never => { throw explainPathFailure(error, error.path ?? path) }
-  const prepared = await compare(send, tenant, options, (top) => readFolder(path, top).catch(explain))
+  const prepared = await compare(send, tenant, options, (top) => readFolder(path, top, options).catch(explain))
   const { folder, plan } = prepared
   for (const warning of ignoredWarnings(folder)) printWarning(warning)
+  const expressions = folder.isSpring ? expressionWarning(plan.changes) : null
+  if (expressions !== null) printWarning(expressions)
   if (options.plan !== undefined && options.plan !== plan.id) {
     throw new ExplainedError('the folder would now make other changes than in the preview, so nothing was written. ' +
       'The files, the data or the arguments have changed. Preview it again.')
