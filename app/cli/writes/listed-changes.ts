@@ -1,9 +1,6 @@
 import type { Promotion, Undo } from '../../../presentation/responses.ts'
 import { decodeCollectionUpdate } from '../../../model/collection-update.ts'
-import { splitMembers } from '../../../model/json/envelope.ts'
-import { OpaqueReader } from '../../../model/json/opaque-reader.ts'
-import { RawJson } from '../../../model/json/raw-json.ts'
-import { closeBracket, Scanner } from '../../../model/json/scanner.ts'
+import type { RawJson } from '../../../model/json/raw-json.ts'
 import type { PlanNotes } from '../../../model/plan-note.ts'
 import { describeNotes } from '../../../presentation/plan-notes.ts'
 import type { PromotionSource } from '../../../model/types.ts'
@@ -15,36 +12,12 @@ import { nameOf } from '../api/item.ts'
 import type { PlaceName } from '../api/place.ts'
 import { expiryNote, withNote, type Expiry } from '../terminal/expiry.ts'
 
+export { parseWithChanges } from '../api/parse-with-changes.ts'
+
 type PlannedChange = Undo<RawJson>['changes'][number] & Promotion<RawJson>['changes'][number]
 
 /** A change in the response to a revert, an undo or a promotion, or in the history of a tenant. */
 export type ListedChange = Omit<PlannedChange, keyof Expiry> & Expiry
-
-/** Parses a response with the member `changes`. Keeps the text of their values, because numbers would lose digits. */
-export function parseWithChanges<Body extends object> (text: Buffer): Body {
-  return parseMembers(text, (name, value) => name === 'changes' ? elementsOf(value).map(parseChange) : undefined) as Body
-}
-
-function parseChange (text: Buffer): object {
-  return parseMembers(text, (name, value) => ['data', 'before', 'inherited'].includes(name) ? new RawJson(value) : undefined)
-}
-
-/** @param parse returns undefined for an ordinary member */
-function parseMembers (text: Buffer, parse: (name: string, value: Buffer) => unknown): object {
-  return Object.fromEntries([...splitMembers(text)!].map(([name, value]) => (
-    [name, parse(name, value) ?? JSON.parse(value.toString())])))
-}
-
-function elementsOf (array: Buffer): Buffer[] {
-  const scanner = new Scanner(array)
-  const reader = new OpaqueReader(scanner, Infinity)
-  const elements: Buffer[] = []
-  scanner.next()
-  for (let isOpen = scanner.enter(closeBracket); isOpen; isOpen = scanner.more(closeBracket)) {
-    elements.push(reader.read(array.length)!.bytes)
-  }
-  return elements
-}
 
 /** @param comparesLines see `describeDifference` */
 export function describeChange (change: ListedChange, comparesLines?: boolean): string {
