@@ -42,6 +42,7 @@ const ecosystem = {
   'test/sealed': ['recipes', 'terminal'],
   'test/tls': ['curl-and-openssl'],
   'test/transfer': ['incomplete-sources', 'other-readers'],
+  'test/tree': ['other-readers'],
   'test/uploads': ['clients'],
 }
 
@@ -67,6 +68,7 @@ const dependent = {
   'test/support': ['requirements'],
   'test/tls': ['faults'],
   'test/transfer': ['atomic'],
+  'test/tree': ['export'],
   'test/upgrade': ['previous-release'],
 }
 

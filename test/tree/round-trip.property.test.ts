@@ -75,7 +75,7 @@ test('finds no difference after an export, for any names and data', async (t) =>
       if (changes.length > 0) await sendPlan(send, changes, { folder, dryRun: false, message: undefined })
       current = await readTree(send, top)
       assert.deepEqual(planChanges(wanted, current, options).changes, [])
-      await writeFolder(path, current, format)
+      await writeFolder(send, path, current, format)
       assert.deepEqual(planChanges((await readFolder(path, top)).tree, current, options).changes, [])
       const names = readdirSync(path, { recursive: true, encoding: 'utf8' })
       assert.equal(new Set(names.map((name) => name.toUpperCase())).size, names.length)

@@ -55,7 +55,7 @@ async function * bytesOf (parts: AsyncIterable<string>): AsyncGenerator<Buffer> 
 
 export interface FolderFile {
   path: string
-  content: string
+  content: string | Buffer
 }
 
 /** Creates a folder with all files, or nothing. The folder must be missing or empty. */

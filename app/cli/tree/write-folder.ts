@@ -1,129 +1,163 @@
 import { existsSync } from 'node:fs'
-import { mkdir, realpath, rm, rmdir, stat, writeFile } from 'node:fs/promises'
+import { mkdir, rename, rm, rmdir, stat, writeFile } from 'node:fs/promises'
 import { dirname, extname, join, relative, resolve } from 'node:path'
+import { countText } from '../../../lib/amounts.ts'
+import { copyAccess, newDraft } from '../../../lib/disk/draft.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import { isTextFile } from '../../../formats/config/file-names.ts'
+import { commentsIn, editFile } from '../../../formats/config/edit/edit.ts'
 import { renderFile } from '../../../formats/config/render/render.ts'
 import { parentOf } from '../../../model/names.ts'
-import { formatOf, toMembers } from '../files/format.ts'
-import { listFolder } from '../files/list-folder.ts'
+import type { StreamCall } from '../api/call.ts'
+import { formatOf } from '../files/format.ts'
 import { writeNewFolder, type FolderFile } from '../files/write-files.ts'
-import { isTemporary } from '../terminal/expiry.ts'
-import { nameOfStem, stemOfFile, stemsOf, tenantStem } from './file-names.ts'
-import { SourceFile } from './source-file.ts'
-import { intendedTenant, renderSettings } from './tenant-file.ts'
-import { isSameJson, type Collection, type Tree } from './tree.ts'
+import { isTracked } from './git-copy.ts'
+import { membersOf, type Members, type OldFile } from './old-file.ts'
+import { readOldFolder, type OldTenant } from './old-folder.ts'
+import { intendedTenant } from './tenant-file.ts'
+import { isSameJson, type Tree } from './tree.ts'
+import { Unmanaged } from './unmanaged.ts'
+import { wantedFiles, type WantedFile } from './wanted-files.ts'
 
-type Members = Map<string, Buffer>
-
-interface WantedFile {
-  /** The path in the folder, without the extension. */
-  stem: string
-  members: Members
-  /** Keys that expire. An existing file keeps its values for them. */
-  temporary?: string[]
-  /** True if the file says nothing that the other files do not say. */
-  isOptional?: boolean
+export interface WrittenFolder {
+  /** The part of the tree that the folder manages. */
+  saved: Tree
+  /** The paths of the removed files. */
+  removed: string[]
+  warnings: string[]
 }
 
 /**
- * Makes a folder equal to a tree. Files that already have the data keep their comments, and other files keep their
- * format if it can contain the data. Files that `readFolder` ignores stay.
+ * Makes a folder equal to a tree, and changes only what differs. Files that `readFolder` ignores stay, and so do files
+ * that neither Git nor the history can bring back.
  *
  * @param format the format of new files
- * @returns the paths of the removed files
- * @throws ExplainedError; any error of the file system
+ * @throws ExplainedError before the first write; any error of the file system
  */
-export async function writeFolder (folder: string, tree: Tree, format: 'json' | 'yaml'): Promise<string[]> {
+export async function writeFolder (
+  send: StreamCall, folder: string, tree: Tree, format: 'json' | 'yaml'
+): Promise<WrittenFolder> {
   const [top] = [...tree.keys()] as [string]
   const isNew = !existsSync(folder)
-  const intended = await intendedTenant(folder)
-  const stale = new Set(isNew ? [] : await listOwnFiles(folder))
-  if (stale.size > 0 && intended !== top) {
-    throw new ExplainedError(`${folder} has files that the export would replace or remove, such as ${[...stale][0]}. ` +
-      `Choose another folder. If this one is meant for ${top}, set the field "tenant" in its file ${tenantStem}.yaml.`)
+  const existing = isNew ? new Map<string, OldTenant>() : await readOldFolder(folder, top)
+  const unmanaged = new Unmanaged()
+  for (const tenant of new Set([...tree.keys(), ...existing.keys()])) {
+    unmanaged.add(tenant, { ...existing.get(tenant)?.settings, ring: tree.rings.has(tenant) })
   }
-  const existing = new Map([...stale].map((path) => [stemOfFile(path), path]))
-  const writes: FolderFile[] = []
-  for (const { stem, members, temporary = [], isOptional } of filesOf(tree)) {
-    const path = existing.get(stem)
-    const old = path === undefined ? null : await readMembers(join(folder, path))
-    if (isOptional && path === undefined) continue
-    for (const key of temporary) if (old?.has(key)) members.set(key, old.get(key)!)
-    // Only the top folder of a larger tree names its tenant.
-    if (stem === tenantStem && intended === top && !old?.has('tenant')) members.delete('tenant')
-    if (old !== null && isSameMembers(old, members)) {
-      stale.delete(path!)
-      continue
+  const saved = unmanaged.omitFrom(tree)
+  const update = new Update(send, folder, format)
+  await update.removeStale(existing, saved, unmanaged)
+  for (const file of wantedFiles(folder, saved, existing, await intendedTenant(folder) !== top)) await update.add(file)
+  if (update.faults.length > 0) {
+    throw new ExplainedError('nothing was written, because the export would destroy work that Git does not have:\n' +
+      `${update.faults.map(escapeLine).join('\n')}\nCommit these files, or move them out of the folder. Then export again.`)
+  }
+  const files = update.writes.map(({ path, content }) => ({ path: relative(folder, path), content }))
+  await (isNew ? writeNewFolder(resolve(folder), files) : update.write())
+  const replaced = update.writes.flatMap(({ path, old }) => old === undefined || old.path === path ? [] : old.path)
+  return { saved, removed: [...update.stale, ...replaced], warnings: update.warnings.map(escapeLine) }
+}
+
+/** Collects the changes of a folder. */
+class Update {
+  readonly writes: Array<FolderFile & { old: OldFile | undefined }> = []
+  readonly stale: string[] = []
+  readonly warnings: string[] = []
+  readonly faults: string[] = []
+  readonly #send: StreamCall
+  readonly #folder: string
+  readonly #format: string
+  #isTracked: boolean | undefined
+
+  constructor (send: StreamCall, folder: string, format: string) {
+    this.#send = send
+    this.#folder = folder
+    this.#format = format
+  }
+
+  /** Plans to remove the files that the tree lacks, and takes them out of `existing`. */
+  async removeStale (existing: Map<string, OldTenant>, tree: Tree, unmanaged: Unmanaged): Promise<void> {
+    const occupied = new Set(tree.keys())
+    for (const [tenant, { files, settingsFile }] of [...existing].reverse()) {
+      for (const [name, file] of files) {
+        const isStale = tree.get(tenant)?.has(name) !== true && !unmanaged.covers(tenant, name)
+        if (isStale && await this.#remove(file)) files.delete(name)
+      }
+      const stays = occupied.has(tenant) || files.size > 0 || unmanaged.covers(tenant) ||
+        (settingsFile !== undefined && !await this.#remove(settingsFile))
+      if (stays) occupied.add(parentOf(tenant))
+      else existing.delete(tenant)
     }
-    const file = await render(stem, members, [...path === undefined ? [] : [extname(path)], `.${format}`])
-    if (file.path === path) stale.delete(path)
-    writes.push(file)
   }
-  if (isNew) {
-    await writeNewFolder(resolve(folder), writes)
-    return []
-  }
-  // Removals come first, because a new name can differ from an old one only in case.
-  for (const path of stale) await remove(folder, path)
-  for (const { path, content } of writes) {
-    await mkdir(dirname(join(folder, path)), { recursive: true })
-    await writeFile(join(folder, path), content, { mode: 0o600 })
-  }
-  return [...stale].map((path) => join(folder, path))
-}
 
-/** Returns the files that `readFolder` would read, relative to the folder. */
-async function listOwnFiles (folder: string): Promise<string[]> {
-  if (!(await stat(folder)).isDirectory()) throw new ExplainedError(`${folder} is not a folder. Choose another path.`, 2)
-  const { files } = listFolder(folder)
-  const paths = files.filter((file) => !isTextFile(file)).map((file) => relative(folder, file))
-  const location = await realpath(folder)
-  for (const path of paths) {
-    if (await realpath(join(folder, path)) === join(location, path)) continue
-    throw new ExplainedError(`${join(folder, path)} is reached through a link, so the export could change other files. Export to a new folder.`)
+  async #remove (file: OldFile): Promise<boolean> {
+    const isRecoverable = await file.isRecoverable(this.#send)
+    if (isRecoverable) {
+      this.stale.push(file.path)
+    } else {
+      this.warnings.push(`${file.path} is not in the cluster. It stays, because neither Git nor the history has all of its content. ` +
+        'Remove it, or the next `apply` writes it.')
+    }
+    return isRecoverable
   }
-  return paths
-}
 
-function * filesOf (tree: Tree): Generator<WantedFile> {
-  const [top] = [...tree.keys()] as [string]
-  const children = new Map([...tree.keys()].map((tenant) => [tenant, [] as string[]]))
-  for (const tenant of tree.keys()) children.get(parentOf(tenant))?.push(tenant.slice(parentOf(tenant).length + 1))
-  const folders = new Map([[top, '']])
-  for (const [tenant, collections] of tree) {
-    const folder = folders.get(tenant)!
-    const fileStems = stemsOf([...collections.keys()])
-    const folderStems = stemsOf(children.get(tenant)!)
-    for (const [name, stem] of folderStems) folders.set(`${tenant}/${name}`, join(folder, stem))
-    const shortened = [...fileStems, ...folderStems].filter(([name, stem]) => nameOfStem(stem) !== name)
-    const withSchemas = [...collections].filter(([, { schemas }]) => schemas.size > 0)
-    const members = renderSettings({
-      tenant: tenant === top ? top : undefined,
-      ring: tree.rings.has(tenant),
-      shared: [...collections].filter(([, { shared }]) => shared).map(([name]) => name),
-      schemas: new Map(withSchemas.map(([name, { schemas }]) => [name, schemas])),
-      names: new Map(shortened.map(([name, stem]) => [stem.normalize('NFC'), name])),
-    })
-    const hasOtherFiles = fileStems.size + folderStems.size > 0
-    yield { stem: join(folder, tenantStem), members, isOptional: members.size === 0 && hasOtherFiles }
-    for (const [name, collection] of collections) yield fileOf(join(folder, fileStems.get(name)!), collection)
+  async add ({ stem, members, old }: WantedFile): Promise<void> {
+    if (old === undefined) {
+      this.writes.push({ ...await render(stem, members, [`.${this.#format}`]), old })
+    } else if (!isSameMembers(old.members, members)) {
+      const content = await old.isEditable() ? await editFile(old.content, formatOf(old.path)!, members) : null
+      const isRight = content !== null && isSameMembers(await membersOf(content, old.path), members)
+      await (isRight ? this.#edit(old, content, members) : this.#replace(old, members))
+    }
   }
-}
 
-function fileOf (stem: string, collection: Collection): WantedFile {
-  const values = [...collection.values.values()]
-  const members = new Map(values.filter((value) => !isTemporary(value)).map(({ key, data }) => [key, data]))
-  return { stem, members, temporary: values.filter(isTemporary).map(({ key }) => key) }
-}
+  async #edit (old: OldFile, content: Buffer, members: Members): Promise<void> {
+    const { path } = old
+    this.writes.push({ path, content, old })
+    const [before, after] = await Promise.all([old.content, content].map((bytes) => commentsIn(bytes, formatOf(path)!)))
+    const lost = before!.length - after!.length
+    if (lost > 0) this.warnings.push(`${path} has lost ${countText(lost, 'comment')} of removed or replaced values.`)
+    // Without Git, an edit looks like an earlier export whose values have left the history.
+    if (!(this.#isTracked ??= isTracked(this.#folder))) return
+    const [first, ...others] = await old.findUnsaved(this.#send, members)
+    if (first !== undefined) this.faults.push(`${path}: ${first}${others.length > 0 ? `, and ${others.length} more` : ''}`)
+  }
 
-/** Returns null for an invalid file. */
-async function readMembers (path: string): Promise<Members | null> {
-  try {
-    return (await SourceFile.read(path, () => {})).members
-  } catch (error) {
-    if (error instanceof ExplainedError) return null
-    throw error
+  async #replace (old: OldFile, members: Members): Promise<void> {
+    const extension = extname(old.path)
+    const file = await render(old.path.slice(0, -extension.length), members, [extension, `.${this.#format}`])
+    this.writes.push({ ...file, old })
+    const reason = old.members === null
+      ? 'it is not a valid file of a collection'
+      : file.path === old.path ? 'its layout or its size does not allow the change' : 'its format cannot contain the values'
+    if (await old.isRecoverable(this.#send, members)) {
+      this.warnings.push(`${old.path} cannot be edited, because ${reason}. The new ${file.path} has none of its comments and formatting.`)
+    } else {
+      this.faults.push(`${old.path}: the whole file, which cannot be edited, because ${reason}`)
+    }
+  }
+
+  async write (): Promise<void> {
+    // Removals come first, because a new name can differ from an old one only in case.
+    for (const path of this.stale) {
+      await rm(path)
+      for (let parent = dirname(relative(this.#folder, path)); parent !== '.'; parent = dirname(parent)) {
+        await rmdir(join(this.#folder, parent)).catch(() => {})
+      }
+    }
+    for (const { path, content, old } of this.writes) {
+      await mkdir(dirname(path), { recursive: true })
+      // `apply` ignores a hidden file. The name of the target can be too long for a suffix.
+      const draft = await newDraft(join(dirname(path), '.export'))
+      try {
+        await writeFile(draft, content, { mode: 0o600, flag: 'wx', flush: old !== undefined })
+        if (old !== undefined) await copyAccess(await stat(old.path), draft)
+        await rename(draft, path)
+      } finally {
+        await rm(draft, { force: true })
+      }
+      if (old !== undefined && old.path !== path) await rm(old.path)
+    }
   }
 }
 
@@ -133,8 +167,7 @@ async function render (stem: string, members: Members, extensions: string[]): Pr
     const path = stem + extension
     try {
       const content = await textOf(path, members)
-      const read = await toMembers(Buffer.from(content), formatOf(path)!, path, { warn: () => {} })
-      if (read !== null && isSameMembers(read, members)) return { path, content }
+      if (isSameMembers(await membersOf(Buffer.from(content), path), members)) return { path, content }
     } catch {
       // The format cannot contain the data, such as a null in TOML or a duplicate field in YAML.
     }
@@ -149,14 +182,6 @@ async function textOf (path: string, members: Members): Promise<string> {
   return text
 }
 
-function isSameMembers (a: Members, b: Members): boolean {
-  return a.size === b.size && [...a].every(([name, json]) => b.has(name) && isSameJson(json, b.get(name)!))
-}
-
-/** Also removes the subfolders that become empty. */
-async function remove (folder: string, path: string): Promise<void> {
-  await rm(join(folder, path))
-  for (let parent = dirname(path); parent !== '.'; parent = dirname(parent)) {
-    await rmdir(join(folder, parent)).catch(() => {})
-  }
+function isSameMembers (a: Members | null, b: Members): boolean {
+  return a?.size === b.size && [...a].every(([name, json]) => b.has(name) && isSameJson(json, b.get(name)!))
 }

@@ -11,7 +11,7 @@ export function renderToml (members: Members): string {
   return tableOf(new Map(sorted), []).trimStart()
 }
 
-function tableOf (members: Members, path: string[]): string {
+export function tableOf (members: Members, path: string[]): string {
   // A header ends the table, so objects before the last other value get dotted keys.
   const lastPair = [...members.values()].findLastIndex((tree) => !(tree instanceof Map))
   const hasHeader = path.length > 0 && (lastPair >= 0 || members.size === 0)
@@ -20,12 +20,12 @@ function tableOf (members: Members, path: string[]): string {
 }
 
 /** @param depth number of names of the path that are in the header */
-function pairsOf (tree: Tree, path: string[], depth: number): string {
+export function pairsOf (tree: Tree, path: string[], depth: number): string {
   if (!(tree instanceof Map) || tree.size === 0) return `${nameOf(path.slice(depth))} = ${inline(tree, path)}\n`
   return [...tree].map(([name, member]) => pairsOf(member, [...path, name], depth)).join('')
 }
 
-function inline (tree: Tree, path: string[]): string {
+export function inline (tree: Tree, path: string[]): string {
   if (Array.isArray(tree)) return `[${tree.map((item) => inline(item, path)).join(', ')}]`
   if (tree instanceof Map) return `{${[...tree].map(([name, member]) => `${nameOf([name])} = ${inline(member, [...path, name])}`).join(', ')}}`
   if (tree === 'null') refuse(path, 'null')
@@ -33,7 +33,7 @@ function inline (tree: Tree, path: string[]): string {
   return tree.startsWith('"') ? quote(JSON.parse(tree) as string, path) : tree
 }
 
-function nameOf (path: string[]): string {
+export function nameOf (path: string[]): string {
   return path.map((name) => /^[\w-]+$/.test(name) ? name : quote(name, path)).join('.')
 }
 

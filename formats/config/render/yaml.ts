@@ -1,4 +1,4 @@
-import { parseDocument, visit } from 'yaml'
+import { parseDocument, visit, type ToStringOptions } from 'yaml'
 import { typographicQuotes } from '../parse/invisible.ts'
 import { falseSpace, isNewNumber, NumberText, yamlOptions } from '../parse/yaml-scalar.ts'
 
@@ -6,7 +6,7 @@ import { falseSpace, isNewNumber, NumberText, yamlOptions } from '../parse/yaml-
 const unprintable = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g
 
 /** Converts JSON text to YAML that readers of YAML 1.1 and 1.2 read as the same value. */
-export function renderYaml (json: string): string {
+export function renderYaml (json: string, style: ToStringOptions = {}): string {
   const document = parseDocument(json, { ...yamlOptions, compat: 'yaml-1.1' })
   visit(document, {
     Collection (_, node) { node.flow = false },
@@ -17,8 +17,12 @@ export function renderYaml (json: string): string {
       if (typeof value !== 'string' || !needsQuotes(value, node === document.contents)) delete node.type
     },
   })
-  return document.toString({ lineWidth: 0, doubleQuotedAsJSON: true })
-    .replace(unprintable, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  return escapeUnprintable(document.toString({ lineWidth: 0, doubleQuotedAsJSON: true, ...style }))
+}
+
+/** The characters must be inside double quotes. */
+export function escapeUnprintable (yaml: string): string {
+  return yaml.replace(unprintable, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }
 
 /** Returns true if the library would choose a style that some reader gets wrong. */

@@ -19,7 +19,7 @@ import { throwPathFailure } from '../../failures/path-failure.ts'
 import { momentOption } from '../../options/moment.ts'
 import { withProgress } from '../../terminal/progress.ts'
 import { mayInherit, warnOfOmittedInheritance } from '../../api/omitted-inheritance.ts'
-import { readTree } from '../../tree/tree.ts'
+import { readTree, type Collection, type Tree } from '../../tree/tree.ts'
 import { writeFolder } from '../../tree/write-folder.ts'
 import { Opener, unsealOption, warnIfPublic, type UnsealOptions } from '../../sealing/opener.ts'
 
@@ -46,7 +46,7 @@ export default function exportFiles (command: Command): void {
     .addOption(new Option('--format <format>', 'Format of the files in a folder, or of standard output').choices(['json', 'yaml']).default('json'))
     .option('--text', 'In a folder, write each string as a text file with the name of its key')
     .option('--nest', 'In a single file, make nested objects from dotted keys, such as db.port')
-    .addOption(new Option('--tree', 'Save the own values, sharing and schemas of a tenant and its child tenants. Updates an earlier export. ' +
+    .addOption(new Option('--tree', 'Save the own values, sharing and schemas of a tenant and its child tenants. In an existing folder, changes only what differs. ' +
       'The default format is YAML.').conflicts(['text', 'nest']))
     .addOption(momentOption('--at <time>', 'Save the values at an earlier revision or time'))
     .addOption(ownOption())
@@ -67,17 +67,18 @@ async function exportTree (tenant: string, path: string, options: Options, comma
   if (isStandardOutput(path) || formatOf(path) !== null) throw new ExplainedError(`--tree needs a folder, but ${path} would be a single file.`, 2)
   const send = await openStreamCall(url)
   const tree = await readTree(send, tenant, at)
-  const collections = [...tree.values()].flatMap((byName) => [...byName.values()])
-  for (const { values } of collections) usePermanentValues(values)
-  const removed = await writeFolder(path, tree, command.getOptionValueSource('format') === 'cli' ? format : 'yaml')
-    .catch(throwPathFailure(path))
-  const values = collections.flatMap(({ values }) => [...values.values()])
+  const collectionsOf = (tree: Tree): Collection[] => [...tree.values()].flatMap((byName) => [...byName.values()])
+  for (const { values } of collectionsOf(tree)) usePermanentValues(values)
+  const newFormat = command.getOptionValueSource('format') === 'cli' ? format : 'yaml'
+  const { saved, removed, warnings } = await writeFolder(send, path, tree, newFormat).catch(throwPathFailure(path))
+  for (const warning of warnings) printWarning(warning)
+  const values = collectionsOf(saved).flatMap(({ values }) => [...values.values()])
   const temporary = values.filter(isTemporary).length
   if (temporary > 0) printWarning(`the export leaves out ${countText(temporary, 'value')} with a lease or an expiry`)
   const [top] = [...tree.keys()] as [string]
   if (await mayInherit(send, top)) warnOfOmittedInheritance('the folder', top)
   for (const file of removed) stdout.write(`Removed ${file}.\n`)
-  stdout.write(`Saved ${countText(values.length - temporary, 'key')} of ${countText(tree.size, 'tenant')} in ${path}.\n`)
+  stdout.write(`Saved ${countText(values.length - temporary, 'key')} of ${countText(saved.size, 'tenant')} in ${path}.\n`)
 }
 
 /** If the folder lacked a key that was written with `--for`, a later `apply --delete` would delete the key. */

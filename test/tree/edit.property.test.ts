@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict'
+import { test } from 'tap'
+import { commentsIn } from '../../formats/config/edit/edit.ts'
+import { isSameTree } from '../../formats/config/edit/match-items.ts'
+import type { Format } from '../../formats/config/parse/format.ts'
+import type { Tree } from '../../formats/config/parse/tree.ts'
+import fc from '../support/fast-check.ts'
+import { edited, editsOf, samples, treeIn } from './edits.ts'
+
+const isMap = (tree: Tree): boolean => tree instanceof Map
+
+/** Returns true if a value has all fields of an earlier one, and all items of its lists. */
+function keepsStructure (before: Tree, after: Tree | undefined): boolean {
+  if (typeof before === 'string' || after === undefined) return after !== undefined
+  if (Array.isArray(before)) {
+    if (!Array.isArray(after)) return false
+    // An array of tables in TOML can contain nothing else.
+    if (before.every(isMap) && !after.every(isMap)) return false
+    return before.every((item) => after.some((other) => isSameTree(item, other)))
+  }
+  return after instanceof Map && [...before].every(([name, value]) => keepsStructure(value, after.get(name)))
+}
+
+for (const format of Object.keys(samples) as Format[]) {
+  test(`reads back the wanted values after any edit of ${format}`, async (t) => {
+    let withAllComments = 0
+    await fc.assert(fc.asyncProperty(editsOf(format), fc.boolean(), async ({ text, change }, isWindows) => {
+      const content = Buffer.from(isWindows ? `\ufeff${text.replaceAll('\n', '\r\n')}` : text)
+      const before = (await treeIn(content, format))!
+      const wanted = change(before)
+      const result = await edited(content, format, wanted)
+      assert.ok(result !== null, 'edits in place')
+      const after = (await treeIn(result, format))!
+      assert.deepEqual([...after.keys()].sort(), [...wanted.keys()].sort())
+      for (const [name, value] of wanted) assert.ok(isSameTree(after.get(name)!, value), name)
+      assert.equal(result.toString().startsWith('\ufeff'), isWindows)
+      if (text.includes('\n')) assert.doesNotMatch(result.toString(), isWindows ? /(?<!\r)\n/ : /\r/)
+      if (!keepsStructure(before, wanted)) return
+      withAllComments++
+      assert.deepEqual((await commentsIn(result, format))!.sort(), (await commentsIn(content, format))!.sort())
+    }), { numRuns: Number(process.env.RUNS ?? 100) })
+    t.ok(withAllComments > 0, 'some edits had to keep all comments')
+  })
+}
