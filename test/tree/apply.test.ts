@@ -246,7 +246,7 @@ test('rejects an invalid list of unmanaged names, and files for them', async (t)
   ])
 })
 
-test('deletes no tenant for an empty subfolder, and names hidden .env files', async (t) => {
+test('deletes nothing for an empty subfolder or file, and names hidden .env files', async (t) => {
   const hidden = { '.env': 'A=1', 'dev/.env.production': 'A=1', '.env.example': 'A=', '.gitlab-ci.yml': '{}' }
   const folder = withFiles(tempDir(t), { ...example, ...hidden, 'teams/pay/web.yaml': 'a: 1' })
   const { stderr } = await changewell('apply', folder, 'module')
@@ -256,5 +256,8 @@ test('deletes no tenant for an empty subfolder, and names hidden .env files', as
   const refusal = /teams\/pay is empty, .* so the tenant module\/teams\/pay would be deleted/
   matches(t, await changewell(...merge), { code: 1, stderr: refusal })
   renameSync(join(folder, 'teams/pay'), join(folder, 'teams/unused'))
+  withFiles(folder, { 'production/db.env': '' })
+  matches(t, await changewell(...merge), { code: 1, stderr: /db\.env is empty/ })
+  withFiles(folder, { 'production/db.env': '# Unused' })
   matches(t, await changewell(...merge), { code: 0, stdout: /^- module\/teams\/pay\/$/m })
 })

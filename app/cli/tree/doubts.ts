@@ -38,7 +38,7 @@ export async function placeDoubt ({ path, top, tree }: Folder): Promise<string |
 
 /** Returns why the deletions of a plan are probably a mistake, or null. */
 export function deletionDoubt (plan: Plan, folder: Folder): string | null {
-  const { path, top, tree, ignored, empty } = folder
+  const { path, top, tree, sources, ignored, empty } = folder
   const removals = plan.changes.filter(isRemoval)
   if (removals.length === 0) return null
   if ([...tree.values()].every(({ size }) => size === 0)) return `${path} contains no collection`
@@ -54,6 +54,8 @@ export function deletionDoubt (plan: Plan, folder: Folder): string | null {
     return `${hidden} has an unknown format, so sharing or schemas would be removed`
   }
   for (const { type, tenant, collection } of removals) {
+    const source = type === 'delete' ? sources.get(tenant)?.files.get(collection!) : undefined
+    if (source?.isBlank) return `${source.path} is empty, without even a comment, so all its keys would be deleted`
     if (type !== 'collection-delete' || ignored.length === 0) continue
     const names = [...tenant.split('/').slice(top.split('/').length), collection!]
     const stem = join(...names.map((name) => stemsOf([name]).get(name)!))

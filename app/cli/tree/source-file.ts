@@ -7,7 +7,7 @@ import { memoryBytes } from '../files/available-memory.ts'
 import { formatOf, toMembers } from '../files/format.ts'
 
 /** The keys of a collection, and their places for errors. */
-export type CollectionSource = Pick<SourceFile, 'path' | 'members' | 'placeOf'>
+export type CollectionSource = Pick<SourceFile, 'path' | 'members' | 'placeOf'> & { isBlank?: boolean }
 
 /** A file with an object, in any format of `import`. */
 export class SourceFile {
@@ -32,6 +32,11 @@ export class SourceFile {
     const members = await toMembers(content, formatOf(path)!, path, { warn, documents })
     if (members === null) throw new ExplainedError(`${path}:1: the file must contain an object. For an empty one, write {}`)
     return new SourceFile(path, content, members)
+  }
+
+  /** True if the file has no bytes. */
+  get isBlank (): boolean {
+    return this.#content.length === 0
   }
 
   /** Returns the file and the line of a part, such as `config/web.yaml:12`. Parses the file again. */

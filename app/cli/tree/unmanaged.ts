@@ -30,11 +30,6 @@ export class Unmanaged {
     return tenant !== '' && (this.#tenants.has(tenant) || this.covers(parentOf(tenant)))
   }
 
-  /** @deprecated Use `covers`. The linter takes `has` with two arguments for an assertion of tap. */
-  has (tenant: string, collection?: string): boolean {
-    return this.covers(tenant, collection)
-  }
-
   /** Returns the managed part of a tree. */
   omitFrom (tree: Tree): Tree {
     const managed = new Tree()
