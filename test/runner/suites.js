@@ -41,7 +41,7 @@ const ecosystem = {
   'test/rollouts/weather': ['matrix'],
   'test/sealed': ['recipes', 'terminal'],
   'test/tls': ['curl-and-openssl'],
-  'test/transfer': ['incomplete-sources', 'other-readers'],
+  'test/transfer': ['incomplete-sources', 'other-readers', 'small-heap'],
   'test/tree': ['other-readers'],
   'test/uploads': ['clients'],
 }
