@@ -2,6 +2,7 @@ import { createPrivateKey } from 'node:crypto'
 import t from 'tap'
 import { jsonOf } from '../../app/cli/commands/data/notices/notice.ts'
 import { withoutSecrets } from '../../app/cli/failures/without-secrets.ts'
+import { toJson } from '../../app/cli/files/format.ts'
 import { readPrivateKey } from '../../app/cli/sealing/key-files.ts'
 import { planChanges } from '../../app/cli/tree/plan.ts'
 import { emptyCollection, Tree } from '../../app/cli/tree/tree.ts'
@@ -69,6 +70,14 @@ t.test('does not repeat a secret that violates a schema', async (t) => {
   t.match(describeViolation({ ...violation, key: 'DB_PASSWORD', pointer: '' }), /found <hidden>$/)
   t.match(describeViolation({ ...violation, key: 'db', pointer: '/login/password' }), /found <hidden>$/)
   t.match(describeViolation({ ...violation, key: 'DB_PASSWORD', pointer: '/name' }), /found "hunter2"$/)
+})
+
+t.test('does not quote the line of a secret in an error about a file', async (t) => {
+  const parse = (text: string): Promise<Buffer> => toJson(Buffer.from(text), 'yaml', 'env.yaml')
+  for (const text of ['a: 1\nDB_PASSWORD: *hunter2', 'db:\n  password: !hunter2 x', 'TOKEN: hunter2\n]', 'a: 1\nTOKEN: 0471147']) {
+    await t.rejects(parse(text), /^env\.yaml:2: invalid YAML\. Check the syntax[\w ,.]+contain a secret\.$/)
+  }
+  await t.rejects(parse('TOKEN: x\na: 1\nb: *other'), /the alias \*other/)
 })
 
 t.test('does not repeat a secret in an argument', async (t) => {

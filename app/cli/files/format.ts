@@ -1,5 +1,6 @@
 import { compactJson, splitMembers } from '../../../model/json/envelope.ts'
 import { Problem } from '../../../model/problem.ts'
+import { looksSecret } from '../../../model/sealed/looks-secret.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { bytesMax, convert } from '../../../formats/config/parse/convert.ts'
 import type { Selection } from '../../../formats/config/parse/documents.ts'
@@ -56,11 +57,12 @@ async function parse<Result> (
     }
   }
   // The messages for the other formats contain only names.
-  const hides = hasSecrets === true && format !== 'env' && format !== 'properties'
+  const hides = (message: string): boolean => (
+    format !== 'env' && format !== 'properties' && (hasSecrets === true || isNearSecret(content, lineIn(message, path))))
   const { json, warnings } = await convert(content, format, path, { documents, memoryBytes }).catch((error: Error) => {
-    throw hides ? new ExplainedError(withoutContent(error.message, path, `invalid ${format.toUpperCase()}`)) : error
+    throw hides(error.message) ? new ExplainedError(withoutContent(error.message, path, `invalid ${format.toUpperCase()}`)) : error
   })
-  for (const warning of warnings) warn(hides ? withoutContent(warning, path, 'ambiguous text') : warning)
+  for (const warning of warnings) warn(hides(warning) ? withoutContent(warning, path, 'ambiguous text') : warning)
   const bytes = Buffer.from(json)
   try {
     return scan(bytes)
@@ -69,11 +71,23 @@ async function parse<Result> (
   }
 }
 
+function lineIn (message: string, path: string): string | undefined {
+  return /(?:^:| at line )(\d+)/.exec(message.slice(path.length))?.[1]
+}
+
+/** A message can quote its line and the previous one. */
+function isNearSecret (content: Buffer, line = '0'): boolean {
+  return content.toString().split('\n', Number(line)).slice(-2).some((text) => {
+    const [, name = '', value = text] = /^[\s"'-]*(\w[\w.-]*)["']?\s*[:=](.*)/.exec(text.slice(0, 1000)) ?? []
+    return looksSecret(name, JSON.stringify(value.trim()))
+  })
+}
+
 /** Keeps only the position of a message, unless it is about the whole file or its encoding. */
 function withoutContent (message: string, path: string, fact: string): string {
   const rest = message.slice(path.length)
   if (/^( |(:\d+)?: the (file has|character in column) |: \d+ more warnings)/.test(rest)) return message
-  const line = /(?:^:| at line )(\d+)/.exec(rest)?.[1]
+  const line = lineIn(message, path)
   return `${path}${line === undefined ? '' : `:${line}`}: ${fact}. Check the syntax, and write the value in quotes. ` +
     'The details are hidden, because they can contain a secret.'
 }

@@ -93,7 +93,7 @@ test('keeps the plain text only where the user has asked for it', { skip: withou
     await succeed('schema set $env PORT \'{"type":"integer"}\'')
     await fail('put $env PORT --seal < in/first', /violates the schema/)
     await fail('put $env DB_PASSWORD --seal < in/first', /--propose/, 'bob')
-    await fail('import in/app.env $env', /plain text would replace/)
+    await fail('import in/app.env $env', /plain text replaces these sealed/)
     await fail('import in/app.env $env --seal "*_PASWORD"', /no key matches/)
     for (const name of ['broken.env', 'wrapped.env', 'broken.json', 'broken.yaml', 'tagged.yaml']) {
       await fail(`import in/${name} $env --seal "*_PASSWORD"`, new RegExp(`${name}:\\d`))
