@@ -1,3 +1,4 @@
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.springframework.boot.SpringApplication;
@@ -9,6 +10,9 @@ import org.springframework.core.env.EnumerablePropertySource;
 
 /** Starts once for each argument, which has options separated by spaces, and prints the properties that it can bind. */
 public class Printer {
+    /** The items of all lists of objects. */
+    public record User(String name, List<String> roles) {}
+
     public static void main(String[] starts) {
         for (String options : starts) {
             try (var context = SpringApplication.run(Printer.class, options.split(" "))) {
@@ -27,7 +31,8 @@ public class Printer {
                 // A list hides all items of the lists that it overrides.
                 String list = key.replaceFirst("\\[\\d\\].*", "");
                 var name = ConfigurationPropertyName.adapt(list, '.');
-                Bindable<?> type = list.equals(key) ? Bindable.of(String.class) : Bindable.listOf(Object.class);
+                Class<?> item = key.contains("].") ? User.class : String.class;
+                Bindable<?> type = list.equals(key) ? Bindable.of(item) : Bindable.listOf(item);
                 properties.put(name.toString(), String.valueOf(binder.bind(name, type).orElse(null)));
             }
         }
