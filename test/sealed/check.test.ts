@@ -79,7 +79,7 @@ t.test('warns in put, share and a review that a service cannot open a value', as
   for (const text of [written.stderr, shared.stderr, review.stdout]) matches(t, text, warning)
 })
 
-t.test('has the warnings in each format of a plan, and never the value that gets sealed', async (t) => {
+t.test('has the warnings in each format of a plan, and whole values only in JSON', async (t) => {
   file('plan/env.yaml', `DB_PASSWORD: ${await sealed('DB_PASSWORD', offline)}\nRENAMED: ${await sealed('OLD', offline)}\nAPI_TOKEN: example-4712\n`)
   const plan = (...flags: string[]) => run(t, ['apply', join(root, 'plan'), shop, '--dry-run', ...flags], settings)
   const [text, markdown, json] = await Promise.all([plan(), plan('--format', 'markdown'), plan('--json')])
@@ -90,9 +90,8 @@ t.test('has the warnings in each format of a plan, and never the value that gets
   }
   matches(t, JSON.parse(json.stdout), {
     warnings: [{ type: 'moved', key: 'RENAMED' }, { type: 'plain', key: 'API_TOKEN' }, { type: 'missing-recipient', key: 'DB_PASSWORD' }],
-    changes: [{ beforeHidden: true }, { key: 'RENAMED' }, { data: 'example-4712' }],
+    changes: [{ before: 'example-4711' }, { key: 'RENAMED' }, { data: 'example-4712' }],
   })
-  t.notMatch(json.stdout, 'example-4711')
 })
 
 t.test('refuses a folder with a private key, a quoted envelope, or plain text over an inherited secret', async (t) => {

@@ -1,7 +1,6 @@
 import { count, shortList } from '../../../lib/amounts.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { jsonWith, RawJson } from '../../../model/json/raw-json.ts'
-import { isSealed } from '../../../model/sealed/format.ts'
 import { findingSentences, type Finding } from '../../../presentation/value-faults.ts'
 import { renderChange } from '../api/change.ts'
 import { nameOf } from '../api/item.ts'
@@ -42,13 +41,11 @@ export function planMarkdown (plan: CheckedPlan, reach: Reach, staging: string[]
   return `**Changewell: ${summaryOf(plan)}**\n${block}\n`
 }
 
-/** Returns a plan as JSON, with the whole values and all their digits, except a plain value that gets sealed. */
+/** Returns a plan as JSON, with the whole values and all their digits. */
 export function planJson (plan: CheckedPlan, reach: Reach, fields: object): string {
   const { id, changes, kept, blocked, skipped, unchanged, warnings } = plan
-  const textOf = ({ before, ifRevision, ifSchemas, ...change }: PlannedChange): string => {
-    const getsSealed = before !== undefined && change.data !== undefined && isSealed(change.data) && !isSealed(before)
-    return jsonWith(renderChange(change), getsSealed ? { beforeHidden: 'true' } : { before })
-  }
+  const textOf = ({ before, ifRevision, ifSchemas, ...change }: PlannedChange): string => (
+    jsonWith(renderChange(change), { before }))
   const listOf = (list: PlannedChange[]): string => `[${list.map(textOf).join()}]`
   const head = { ...fields, plan: id, unchanged, skipped, reach: reach.keys, reachOmitted: reach.omitted, warnings }
   return `${jsonWith(head, { changes: listOf(changes), kept: listOf(kept), blocked: listOf(blocked) })}\n`
