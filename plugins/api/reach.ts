@@ -9,14 +9,14 @@ import { sourcesOf } from '../../storage/read/inheritance.ts'
 import { reachListedMax, reachReadsMax, readReach } from '../../storage/plan/key-reach.ts'
 import { PendingWrite } from '../../storage/plan/pending-write.ts'
 import { checkFault, checkKey } from '../http/checks.ts'
-import { keyLimits } from '../http/limits.ts'
+import { keyLimits, tenantNameLimits } from '../http/limits.ts'
 import { collectionParams, consistencyQuery, problems } from '../http/route-schemas.ts'
 
 const body = Type.Object({
   keys: Type.Array(Type.String({ limits: keyLimits }), { minItems: 1, maxItems: 100, description: 'Names of the keys. The keys need not exist.' }),
   changes: Type.Optional(Type.Array(Type.Object({
     type: Type.Enum(['put', 'delete', 'tenant-create', 'tenant-delete', 'collection-create', 'collection-delete', 'collection-update']),
-    tenant: Type.String({ description: 'Name of the tenant.' }),
+    tenant: Type.String({ description: 'Name of the tenant.', limits: tenantNameLimits }),
     key: Type.Optional(Type.String({ description: 'Name of the key, for a put or a deletion.' })),
     ring: Type.Optional(Type.Boolean({ description: 'True if the new tenant is a ring.' })),
     shared: Type.Optional(Type.Boolean({ description: 'The new sharing, for `collection-update`.' })),

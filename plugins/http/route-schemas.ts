@@ -1,6 +1,7 @@
 import { Type } from '../../lib/schema-type.ts'
 import type { TSchema } from 'typebox'
 import { keyTtlSecondsMax, leaseIdPattern } from '../../model/expiry.ts'
+import { guardLimits } from '../../model/protection.ts'
 import { keyLimits, messageLimits, referenceLimits, tagLimits, tagsLimits, type Limits } from './limits.ts'
 
 /**
@@ -267,7 +268,7 @@ export const messageHeader = {
   'changewell-emergency': Type.Optional(Type.String({
     description: 'The reason of an emergency, with at most 250 characters. The write then passes protections and freezes, and aborts the rollouts of its keys. All readers see the reason.',
     examples: ['Database overloaded'],
-    limits: messageLimits,
+    limits: ((config) => ({ ...messageLimits(config), maxLength: guardLimits.reasonCharacters })) satisfies Limits,
   })),
 }
 

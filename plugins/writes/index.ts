@@ -135,7 +135,7 @@ async function writes (app: FastifyInstance): Promise<void> {
     if (otherwise !== undefined) checkOperations(otherwise, 'else', place, limits)
     const emergency = emergencyOf(request)
     if (emergency !== null && (isProposed || role === 'propose')) {
-      checkFault('cannot be used with a proposal or a rollout: an emergency write is direct, and needs the role write', emergencyHeader)
+      checkFault('cannot be combined with a proposal or a rollout: an emergency write is direct, and needs the role write', emergencyHeader)
     }
     if (emergency !== null && role !== 'write') assertPermissions(access, { compare, then, else: otherwise ?? [], role: 'write' }, at, null)
     // An earlier version has no protection, and cannot store the reason in a field of its own.

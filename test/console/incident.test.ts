@@ -73,7 +73,7 @@ test('a team that can read only its service', { skip: without('chromium') }, asy
     await page.goto(`${url}/#/`)
     const card = page.getByRole('article').filter({ hasText: 'One default' })
     await card.getByText('then inherits the value of acme').waitFor()
-    await card.getByText('100', { exact: true }).waitFor()
+    await card.getByText(/^\D{0,3}100$/).first().waitFor()
     await card.getByRole('link', { name: 'One default' }).click()
     await page.getByText('The key then inherits the value of acme.').waitFor()
     t.strictSame((await changedLines(page)).map((line) => line.replace(/\D/g, '')), ['4', '100'])

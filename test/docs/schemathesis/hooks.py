@@ -43,7 +43,7 @@ inexpressible = re.compile("|".join([
     "bytes of UTF-8", "segments of at most", "invisible characters", "normalization form NFC",
     # OpenAPI describes each parameter on its own.
     "cannot be combined with If-Match", "cannot be combined with collection", "cannot be combined with revision",
-    "^requires tenant", "^requires cluster", "cannot be combined with (descendants|deleted|ttlSeconds)",
+    "^requires tenant", "^requires cluster", "cannot be combined with (descendants|deleted|ttlSeconds|since|a proposal)",
     # JSON Schema can require unique items, but not unique names of items.
     "is already in the list",
     # A pattern for all IPv6 addresses would be unreadable.
@@ -59,7 +59,7 @@ inexpressible = re.compile("|".join([
     # Stages depend on the stored rings and checks, and on the changes. The description of `ring` states its rule.
     "names no ring", "is neither a ring nor a percentage", "names a health check that does not exist", "for a write that puts no key",
     "must be a percentage above", "must be above the earlier percentages", "ring of an earlier stage", "^requires a parent",
-    "cannot be proposed or staged",
+    "cannot be proposed or staged", "only the last segment of the name of a ring",
     # The minimum depends on another setting.
     "must be at least twice heartbeatMs",
     # Schemathesis removes the quotes from the header If-Match.
