@@ -13,7 +13,7 @@ import {
 import { expiryIndexKey } from '../rows/expiry.ts'
 import { leaseRows } from '../rows/leases.ts'
 import { proposalRows } from '../rows/proposals.ts'
-import { decodePosition, encodePosition } from '../rows/meta.ts'
+import { decodePosition, encodePosition, type Position } from '../rows/meta.ts'
 import { valueExpiry, valueRevision } from '../rows/value.ts'
 import { readableRows } from './readable-rows.ts'
 
@@ -23,12 +23,15 @@ import { readableRows } from './readable-rows.ts'
  * contains the newest readable copy.
  *
  * In a damaged store, some column families can be newer than others. The copy therefore contains only rows up to the
- * stored position, so that the following log entries can be applied to it.
+ * stored position, so that the following log entries can be applied to it. Without these entries, it contains all rows.
  *
  * @param onRead called with the number of rows after each read
+ * @param canContinue returns true if the log has the entries after a position
  * @returns the damaged parts
  */
-export async function rebuild (damaged: Store, to: Store, onRead: (rows: number) => void): Promise<string[]> {
+export async function rebuild (
+  damaged: Store, to: Store, onRead: (rows: number) => void, canContinue = (_position: Position) => true
+): Promise<string[]> {
   const damage: string[] = []
   const rowsOf = (family: Family): AsyncGenerator<Row[]> => (
     counted(readableRows(damaged, family, (reason) => damage.push(`database, ${family}: ${reason}`)), onRead))
@@ -38,7 +41,8 @@ export async function rebuild (damaged: Store, to: Store, onRead: (rows: number)
   const stored = meta.get(metaKeys.applied.toString())
   if (stored === undefined) damage.push('database: the log position is unreadable, so the log was not applied')
   const position = decodePosition(stored ?? null)
-  const revisionMax = stored === undefined ? Number.MAX_SAFE_INTEGER : position.revision
+  const takesAll = stored === undefined || !canContinue(position)
+  const revisionMax = takesAll ? Number.MAX_SAFE_INTEGER : position.revision
 
   for (const family of ['tenant_changes', 'changes'] as const) {
     for await (const rows of rowsOf(family)) {
@@ -81,7 +85,7 @@ export async function rebuild (damaged: Store, to: Store, onRead: (rows: number)
       const value = meta.get(key.toString())
       if (value !== undefined) batch.put('meta', key, value)
     }
-    batch.put('meta', metaKeys.applied, encodePosition({ ...position, ...(stored === undefined ? last : {}), hasUsage: false, indexedSince: null }))
+    batch.put('meta', metaKeys.applied, encodePosition({ ...position, ...takesAll && last.revision > position.revision && last, hasUsage: false, indexedSince: null }))
   })
   return damage
 }

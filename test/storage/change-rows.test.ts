@@ -7,7 +7,8 @@ import { Database } from '../../storage/database/database.ts'
 import { readCatalog } from '../../storage/read/catalog.ts'
 import { readPastValue } from '../../storage/read/past-values.ts'
 import { readValue } from '../../storage/read/values.ts'
-import { allKeys } from '../../storage/rows/keys.ts'
+import { allKeys, metaKeys } from '../../storage/rows/keys.ts'
+import { decodePosition, encodePosition } from '../../storage/rows/meta.ts'
 import type { Family, Store } from '../../storage/rows/store.ts'
 import { rebuild } from '../../storage/salvage/rebuild.ts'
 import { createPart } from '../support/backup/create-part.ts'
@@ -123,4 +124,18 @@ test('salvages the rows of a write from the history alone', async (t) => {
   t.strictSame(await rebuild(damaged, salvaged, () => {}), [])
   t.strictSame(await rowsOf(salvaged, ['changes', 'entries']), expected)
   t.strictSame(await collectionsOf(salvaged), collections)
+})
+
+test('salvages the rows after an outdated position if the log cannot replace them', async (t) => {
+  const damaged = new MemoryStore()
+  await written(damaged)
+  const expected = await rowsOf(damaged, ['changes', 'entries'])
+  const batch = damaged.batch()
+  batch.put('meta', metaKeys.applied, encodePosition({ ...decodePosition(await damaged.get('meta', metaKeys.applied)), revision: 1 }))
+  await batch.write()
+  const [whole, cut] = [new MemoryStore(), new MemoryStore()]
+  await rebuild(damaged, whole, () => {}, () => false)
+  await rebuild(damaged, cut, () => {}, () => true)
+  t.strictSame(await rowsOf(whole, ['changes', 'entries']), expected)
+  t.strictNotSame(await rowsOf(cut, ['changes', 'entries']), expected)
 })

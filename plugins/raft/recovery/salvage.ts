@@ -23,19 +23,21 @@ export async function salvage (
   try {
     // A complete log contains all data, so the database is not needed.
     const isComplete = log.damage === null && log.firstIndex === 1 && log.lastEntry.index > 0
+    const canContinue = ({ index, term }: { index: number, term: number }): boolean => (
+      index > 0 && log.termOf(index) === term)
     if (!isComplete) {
       const { store, problem } = await openDamagedStore(join(dataDir, 'db'))
       try {
         if (problem !== null) damage.push(`database: ${problem}`)
-        damage.push(...await rebuild(store, to, onRead))
+        damage.push(...await rebuild(store, to, onRead, canContinue))
       } finally {
         await store.close()
       }
     }
     const database = await Database.open(to)
-    const { index, term } = database.applied
+    const { index } = database.applied
     if (log.damage !== null) damage.push(log.damage.damage)
-    if (isComplete || (index > 0 && log.termOf(index) === term)) {
+    if (isComplete || canContinue(database.applied)) {
       await applyLog(database, log, index + 1, log.lastEntry.index, { onApplied: onRead })
     } else {
       damage.push(mismatch(log, database.applied))
