@@ -10,7 +10,7 @@ export const trialMutants: readonly Mutant[] = [
     mistake: 28,
     edits: [
       { file: run, find: '    this.#term = term\n', replace: '    this.#term = term; this.factor = record.rollout.trial ? 2 : 1\n' },
-      { file: run, find: 'view!, stage!.percent!)', replace: 'view!, this.factor * stage!.percent!)' },
+      { file: run, find: 'confirming, view!, stage!)', replace: 'confirming, view!, { ...stage, percent: this.factor * stage.percent })' },
     ],
     seed: 17,
     invariant: 'size of waves',
