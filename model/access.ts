@@ -1,4 +1,5 @@
 /* The replicated tokens, rules and issuers, and the audit log. Times are in milliseconds since 1970. */
+import type { CommitFields } from './commit.ts'
 import type { Person } from './person.ts'
 import type { RecipientRecord } from './sealed/recipient.ts'
 
@@ -71,8 +72,8 @@ export interface Attribution {
   review?: Review
 }
 
-/** The fields by which the changes of a write refer to their proposal. */
-export interface Review {
+/** The fields by which the changes of a write refer to their proposal and their commit. */
+export interface Review extends CommitFields {
   /** The id of an approved proposal. */
   proposal?: number
   approver?: string

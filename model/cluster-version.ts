@@ -20,6 +20,7 @@ function versionFor (draft: CommandDraft): number {
   if (draft.kind === 'cluster-version') return draft.version
   if (draft.kind === 'guard' || (draft.kind === 'write' && concernsGuards(draft))) return 4
   if (storesPeople(draft)) return 4
+  if (draft.kind === 'write' && draft.attribution?.review?.commit !== undefined) return 4
   if (draft.kind === 'settings' && draft.expectedHash !== undefined) return 4
   if (draft.kind === 'settings' && draft.settings.healthChecks?.some((check) => 'allowHttp' in check)) return 4
   if (draft.kind === 'access' && draft.change.action === 'issuer-set' && 'userinfoKey' in draft.change.issuer.settings) return 3

@@ -4,6 +4,7 @@
  * Times are in milliseconds since 1970.
  */
 import type { AccessCheck, Attribution, Review, Sponsor } from './access.ts'
+import { commitFields, type CommitFields } from './commit.ts'
 import type { Compare, ExpectedCollection, ExpectedTenantName, Operation } from './operation.ts'
 import type { Person } from './person.ts'
 import type { ProblemCode } from './problem.ts'
@@ -62,7 +63,7 @@ export interface ProposalAuthor extends Pick<Attribution, 'tokenId' | 'root' | '
   sponsor?: Sponsor
 }
 
-export interface NewProposal {
+export interface NewProposal extends CommitFields {
   author: ProposalAuthor
   /** False for a rollout whose author has the role `write`. */
   needsApproval: boolean
@@ -132,7 +133,7 @@ export interface Update extends Pick<ProposalRecord, 'id' | 'version' | 'state'>
 export type ProposalStep = Creation | Update
 
 export const reviewFields = [
-  'proposal', 'approver', 'approverRoot', 'rollout', 'undoneProposal', 'emergency', 'skippedBy',
+  'proposal', 'approver', 'approverRoot', 'rollout', 'undoneProposal', 'emergency', 'skippedBy', ...commitFields,
 ] as const
 
 export const proposalLimits = {

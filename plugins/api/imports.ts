@@ -16,6 +16,7 @@ import { newMessage, newTags, problems, writeHeaders } from '../http/route-schem
 import { isSubmission, submit } from '../proposals/submit.ts'
 import type { SuccessfulOutcome, WriteRequest } from '../writes/index.ts'
 import { assertUndoable, change, expectationOf, operationOf } from './import-changes.ts'
+import { checkCommit, statedCommit } from './import-commit.ts'
 import { skippedChecks } from './planned-write.ts'
 import { acceptSubmission, renderStaging } from './proposals/render.ts'
 import { plannedStaging, submission, submitted } from './proposals/schemas.ts'
@@ -30,6 +31,7 @@ const body = Type.Object({
   changes: Type.Array(change, { minItems: 1, maxItems: importChangesMax, description: 'The changes to make, in order.' }),
   tags: Type.Optional(newTags),
   message: Type.Optional(newMessage),
+  commit: statedCommit,
   dryRun: Type.Optional(Type.Boolean({ description: 'Writes nothing, but fails if the import would fail. Validation hooks are called with `"dryRun":true`. The role `read` is enough: see `skippedChecks`.' })),
   ...submission,
 }, {
@@ -79,6 +81,10 @@ async function imports (instance: FastifyInstance): Promise<void> {
     const at = (branch: string, place: number): string => `/changes/${branch === 'compare' ? conditional[place] : place}`
     const write: WriteRequest = { compare, then, at, fields: { tags: '/tags' }, allowsReaders: dryRun === true }
     if (request.body.propose === true) write.role = 'propose'
+    if (request.body.commit !== undefined) {
+      checkCommit(request.body.commit)
+      write.commit = request.body.commit
+    }
     const hasLaterTypes = then.some(({ type }) => laterTypes.includes(type))
     async function completeWrite (): Promise<void> {
       await checkLaterTypes(request, write)

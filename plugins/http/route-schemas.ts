@@ -84,6 +84,13 @@ export const attribution = {
   actor: Type.Optional(Type.String({ description: 'Person who started the caller\'s CI job, as its issuer names them. Absent before cluster version 3.' })),
 }
 
+/** The Git commit of a change or a proposal. */
+export const commit = {
+  commit: Type.Optional(Type.String({ description: 'Id of the Git commit that the author has stated. Without `confirmedRef`, nothing confirms it.' })),
+  commitUrl: Type.Optional(Type.String({ description: 'The web page of the commit, as the author has stated it.' })),
+  confirmedRef: Type.Optional(Type.String({ description: 'Set if the JWT of the author names the same commit: the ref of that CI job, such as `refs/heads/main` or `refs/pull/7/merge`.' })),
+}
+
 export const change = Type.Object({
   revision,
   timestamp,
@@ -106,6 +113,7 @@ export const change = Type.Object({
   undoneProposal: Type.Optional(Type.Integer({ description: 'Id of the proposal or rollout that the change takes back.' })),
   emergency: Type.Optional(Type.String({ description: 'The reason of an emergency write, which passes protections and freezes.' })),
   skippedBy: Type.Optional(Type.String({ description: 'The caller that has finished the rollout before the end of its stages, or `anonymous`.' })),
+  ...commit,
   message: Type.Optional(Type.String({ description: messagePurpose })),
   promotedFrom: Type.Optional(Type.Object({
     tenant: Type.String({ description: 'Name of the source tenant at the time of the promotion.' }),

@@ -59,7 +59,9 @@ async function renewOnce (
   const propose = record.needsApproval || !mayWrite || wanted?.length === 0
   // The conditions keep the results of the checks above valid.
   const write = { ...conditions, then: toOperations(missing), skipsSchemas: earlier.skipsSchemas === true }
-  const submitted = await submit(app, request, write, {
+  // Only the token of the new author can confirm the commit.
+  const stated = record.commit === undefined ? {} : { commit: { id: record.commit, url: record.commitUrl } }
+  const submitted = await submit(app, request, { ...write, ...stated }, {
     propose,
     ...wanted === undefined ? { rollout: !propose } : { stages: wanted },
     ...isActive(record) && { replaces: { id, version: record.version } },

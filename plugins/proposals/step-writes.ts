@@ -1,5 +1,6 @@
 /* Builds the writes that change a proposal. */
 import { escapeLine } from '../../lib/escape-controls.ts'
+import { commitOf } from '../../model/commit.ts'
 import { Problem, type ProblemCode } from '../../model/problem.ts'
 import {
   approvalOf, proposalLimits, type NewEvent, type Party, type ProposalContent, type ProposalRecord, type ProposedChange,
@@ -37,12 +38,14 @@ export function stepWrite (record: ProposalRecord, transition: Transition, calle
   }
 }
 
-/** Returns a write that is conditional on the data of the proposal, in the name of its author. */
+/** Returns a write that is conditional on the data of the proposal, with its author and its commit. */
 export function conditionalWrite (
   record: ProposalRecord, content: ProposalContent, transition: Transition, then: Operation[]
 ): WriteDraft {
   const { compare, expectedTenantNames, expectedCollections } = content
-  return { ...stepWrite(record, transition), compare, then, expectedTenantNames, expectedCollections }
+  const write = stepWrite(record, transition)
+  const attribution = { ...write.attribution, review: { ...write.attribution!.review, ...commitOf(record) } }
+  return { ...write, attribution, compare, then, expectedTenantNames, expectedCollections }
 }
 
 /** Returns the write that makes all changes of a proposal. */

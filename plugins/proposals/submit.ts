@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { commitOf } from '../../model/commit.ts'
 import { isDecimal } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { proposalLimits, type Creation, type NewProposal, type ProposalContent } from '../../model/proposal-record.ts'
@@ -95,6 +96,7 @@ export async function submit (
     author,
     needsApproval,
     ...message !== undefined && { message },
+    ...commitOf(prepared.attribution?.review ?? {}),
     tenants,
     scope,
     changeCount: content.changes.length,

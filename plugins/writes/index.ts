@@ -6,6 +6,7 @@ import { expectedTenantNames } from '../../storage/rows/catalog.ts'
 import { invalidField, Problem, type OperationPlace } from '../../model/problem.ts'
 import { versionRefusal } from '../../model/cluster-version.ts'
 import { encodeDraft } from '../../model/command.ts'
+import { recordedCommit, type StatedCommit } from '../../model/commit.ts'
 import type { ProposalRecord } from '../../model/proposal-record.ts'
 import { guardLimits } from '../../model/protection.ts'
 import type {
@@ -57,6 +58,7 @@ export interface WriteRequest {
   role?: DataRole
   /** Marks a dry run for a proposal or a rollout in the calls of hooks. It ignores protections and freezes. */
   isProposed?: boolean
+  commit?: StatedCommit
   /** The applied proposal that the write takes back. */
   undoes?: Pick<ProposalRecord, 'id' | 'version'>
   /** The write only returns to values that were in effect, so it passes protections and freezes. */
@@ -121,7 +123,7 @@ async function writes (app: FastifyInstance): Promise<void> {
   app.decorate('prepareWrite', (request, {
     compare = [], then, else: otherwise, at = () => '', fields = {}, supportsConditions = false, idempotencyKey,
     skipsSchemas = false, expectedTenantNames: plannedNames = [], expectedCollections = [], allowsReaders = false,
-    role = 'write', undoes, isProposed = false, isRepair = false,
+    role = 'write', undoes, isProposed = false, isRepair = false, commit,
   }) => {
     const access = app.access.of(request)
     const dryRunRights = allowsReaders ? rightsOf(access) : null
@@ -147,6 +149,8 @@ async function writes (app: FastifyInstance): Promise<void> {
     // A cluster of version 1 has no schemas, and its nodes do not know the flag.
     if (skipsSchemas && app.database.clusterVersion >= 2) write.skipsSchemas = true
     if (plannedNames.length > 0) write.expectedTenantNames = plannedNames
+    // The stated commit is part of the fingerprint. Its confirmation is not, because a retry can have another token.
+    if (commit !== undefined) write.attribution = { review: recordedCommit(commit) }
     const key = idempotencyKeyOf(request, idempotencyKey, config.idempotencyKeyBytesMax)
     const { authored } = access
     if (key !== null) write.idempotency = { key: keyWithIdentity(key, authored), fingerprint: fingerprintOf(write) }
@@ -154,6 +158,11 @@ async function writes (app: FastifyInstance): Promise<void> {
     if (expectedCollections.length > 0) write.expectedCollections = expectedCollections
     if (authored.author !== undefined) write.author = authored.author
     if (authored.attribution !== undefined) write.attribution = authored.attribution
+    if (commit !== undefined) {
+      const principal = request.caller?.principal
+      const job = principal?.kind === 'issuer' ? principal.credential.commit : undefined
+      write.attribution = { ...authored.attribution, review: recordedCommit(commit, job) }
+    }
     if (undoes !== undefined) {
       write.attribution = { ...write.attribution, review: { undoneProposal: undoes.id } }
       write.step = { id: undoes.id, version: undoes.version, state: 'undone', event: { type: 'undone', ...partyOf(authored) } }

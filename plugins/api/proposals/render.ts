@@ -1,5 +1,6 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Static } from 'typebox'
+import { commitOf } from '../../../model/commit.ts'
 import { jsonWith } from '../../../model/json/raw-json.ts'
 import {
   approvalOf, isWatched, writeOf, type ProposalContent, type ProposalEvent, type ProposalRecord,
@@ -33,6 +34,7 @@ export function renderProposal (request: FastifyRequest, record: ProposalRecord)
     author: author.identity,
     root: author.root,
     actor: author.actor,
+    ...commitOf(record),
     approver: approval?.identity,
     approverRoot: approval?.root,
     message,

@@ -4,7 +4,7 @@ import { instanceStates, programsListedMax, untriedCauses } from '../../../model
 import { verdictResults } from '../../../model/verdict/types.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { messageLimits, type Limits } from '../../http/limits.ts'
-import { attribution, changeType, data } from '../../http/route-schemas.ts'
+import { attribution, changeType, commit, data } from '../../http/route-schemas.ts'
 import { proposalActions } from '../../proposals/permitted.ts'
 
 const time = (description: string) => Type.String({ format: 'date-time', description })
@@ -133,6 +133,7 @@ export const proposal = Type.Object({
   })),
   author: Type.Optional(Type.String({ description: 'Identity that made the proposal. Absent for a rollout of an anonymous caller.' })),
   ...attribution,
+  ...commit,
   approver: Type.Optional(Type.String({ description: 'Identity that approved the proposal.' })),
   approverRoot: Type.Optional(Type.String({ description: 'Like `root`, for the token of the approver.' })),
   message: Type.Optional(Type.String({ description: 'The message of the changes.' })),

@@ -1,3 +1,4 @@
+import type { JobCommit } from '../../../model/commit.ts'
 import type { Person } from '../../../model/person.ts'
 import { Problem } from '../../../model/problem.ts'
 
@@ -10,6 +11,7 @@ export interface Credential {
   /** The person who has started a CI job, as the issuer names them. It gives no rights. */
   actor?: string
   person?: Person
+  commit?: JobCommit | undefined
   /** The caller has the rights of the rules for these subjects. */
   subjects: readonly string[]
   /** Milliseconds since 1970. */

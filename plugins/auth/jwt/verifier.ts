@@ -3,6 +3,7 @@ import type { JWSHeaderParameters, JWTPayload } from 'jose'
 import type { Credential } from '../credentials/principal.ts'
 import { bearerOf, InvalidToken } from './claims.ts'
 import { audiencesOf, Issuer, shown, type IssuerContext } from './issuer.ts'
+import { jobCommitOf } from './job-commit.ts'
 import { personOf } from './person.ts'
 import type { IssuerSettings } from './settings.ts'
 import { appendedClaims, withoutAppendedClaims } from './userinfo.ts'
@@ -122,6 +123,7 @@ export class JwtVerifier {
     return {
       ...bearer,
       person: personOf(issuer.name, issuer.settings, bearer, claims),
+      commit: jobCommitOf(payload),
       issuer: issuer.name,
       expiresAt,
       get grantsUntil () { return Math.min(expiresAt + issuer.settings.tokenDaysMax * dayMs, timeMsMax) },
