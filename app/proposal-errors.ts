@@ -4,6 +4,12 @@ import { quoted, sentence } from './error-words.ts'
 
 const howToInsist = 'In an emergency, give a reason with --emergency, or in the header Changewell-Emergency.'
 
+function howToEnd (id: number, state: string): string {
+  if (state === 'applied') return `Wait for the watch of its last write with \`changewell rollouts wait ${id}\`, then retry.`
+  const command = state === 'open' || state === 'outdated' ? 'proposals reject' : 'rollouts abort'
+  return `Run \`changewell ${command} ${id}\`, then retry.`
+}
+
 /** The part of `errors` that concerns proposals, rollouts and protection. */
 export const proposalErrors = {
   PROPOSAL_NOT_FOUND: {
@@ -23,6 +29,7 @@ export const proposalErrors = {
     status: 409,
     title: 'Proposal in another state',
     detail: ({ id, state, action }) => {
+      if (action === 'erase') return `Cannot erase proposal or rollout ${id}, because it has not ended. ${howToEnd(id, state)}`
       const pausesByItself = action === 'resume' && state === 'paused'
       const reason = pausesByItself ? 'it continues by itself when the cause of its pause has ended' : `it is ${state}`
       const kind = ['pause', 'resume', 'abort', 'finish'].includes(action) ? 'rollout' : 'proposal'

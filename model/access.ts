@@ -144,7 +144,7 @@ export const accessActions: ReadonlyArray<AccessChange['action']> = [
 
 export const auditActions = [
   ...accessActions, 'settings-update', 'protect', 'unprotect', 'freeze', 'unfreeze', 'hook-set', 'hook-delete',
-  'member-add', 'member-update', 'member-remove', 'cluster-restore',
+  'member-add', 'member-update', 'member-remove', 'cluster-restore', 'proposal-erase',
 ] as const
 
 export interface AuditRecord {
@@ -158,7 +158,7 @@ export interface AuditRecord {
   /** The root of the caller, if that is another identity. Needs cluster version 3. */
   root?: string
   action: typeof auditActions[number]
-  /** The name of the token, issuer, recipient, setting or hook, the subject of the rule, or the id of the member. */
+  /** The name of the token, issuer, recipient, setting or hook, the subject of the rule, or the id of the member or proposal. */
   target: string
   details: Record<string, unknown>
 }

@@ -19,7 +19,8 @@ function versionFor (draft: CommandDraft): number {
   // Only `VersionRaiser` can raise the version, because it does not pass this check.
   if (draft.kind === 'cluster-version') return draft.version
   if (draft.kind === 'guard' || (draft.kind === 'write' && concernsGuards(draft))) return 4
-  if (storesPeople(draft)) return 4
+  if (storesPeople(draft) || 'mark' in draft) return 4
+  if (draft.kind === 'proposal-erase') return 4
   if (draft.kind === 'write' && draft.attribution?.review?.commit !== undefined) return 4
   if (draft.kind === 'settings' && draft.expectedHash !== undefined) return 4
   if (draft.kind === 'settings' && draft.settings.healthChecks?.some((check) => 'allowHttp' in check)) return 4

@@ -18,7 +18,7 @@ import {
 const kinds = [
   'bootstrap', 'write', 'forget', 'trim', 'settings', 'node', 'node-remove', 'receipted-write', 'reject', 'write-parts',
   'trim-tenants', 'writes', 'cluster-version', 'authored', 'access', 'tokens-used', 'expiry', 'lease-grant', 'lease-revoke',
-  'guard',
+  'guard', 'proposal-erase',
 ] as const
 
 /**
@@ -128,6 +128,7 @@ export function encodeCommand (command: Command): Buffer {
       }
       break
     case 'guard': out.text(command.tenant).bytes(Buffer.from(JSON.stringify(command.change))); break
+    case 'proposal-erase': out.u64(command.id); break
     case 'lease-grant': out.bytes(Buffer.from(JSON.stringify(command.lease))); break
     case 'lease-revoke':
       out.text(command.id)
@@ -193,7 +194,7 @@ function readCommand (from: BinaryReader): Command {
       const [author, command] = [from.text(), readCommand(from)]
       const { kind } = command
       const isAudited = kind === 'access' || kind === 'settings' || kind === 'guard' || kind === 'node' || kind === 'node-remove'
-      if (isAudited || kind === 'lease-revoke') {
+      if (isAudited || kind === 'lease-revoke' || kind === 'proposal-erase') {
         return { ...command, author }
       }
       throw new UnknownCommandError(`${kind} with an author`)
@@ -211,6 +212,7 @@ function readCommand (from: BinaryReader): Command {
       return { kind, timestamp, term, clock, keys, ended: ids(), renewed: ids() }
     }
     case 'guard': return { kind, timestamp, tenant: from.text(), change: readGuardChange(from) }
+    case 'proposal-erase': return { kind, timestamp, id: from.u64() }
     case 'lease-grant': {
       const lease = JSON.parse(from.bytes().toString()) as LeaseGrant
       assertKnownFields(lease, { id: 1, ttlSeconds: 1, holder: 1, tokenId: 1, actor: 1, description: 1 })

@@ -90,6 +90,8 @@ export interface ProposalRecord extends NewProposal {
   events: ProposalEvent[]
   /** The id of the proposal that repeats this one. */
   replacedBy?: number
+  /** Since cluster version 4: set if an administrator has replaced its values and texts with `erasedText`. */
+  erasure?: Party & Pick<ProposalEvent, 'timestamp' | 'revision'>
 }
 
 /** Values are JSON texts, so that their numbers keep all digits. */
@@ -104,13 +106,14 @@ export interface ProposedChange extends Omit<Operation, 'tenant' | 'data' | 'mes
   inheritedFrom?: string
 }
 
-/** The write of a proposal. It never changes. */
+/** The write of a proposal. Only an erasure changes it. */
 export interface ProposalContent {
   changes: ProposedChange[]
   compare: Compare[]
   expectedTenantNames: ExpectedTenantName[]
   expectedCollections: ExpectedCollection[]
   skipsSchemas?: true
+  isErased?: true
 }
 
 export interface Creation {
@@ -164,6 +167,13 @@ export function isRolling ({ state }: { state: ProposalState }): boolean {
 /** Returns true while the cluster can still undo the last write of a rollout. */
 export function isWatched ({ state, rollout }: ProposalRecord): boolean {
   return state === 'applied' && rollout?.watchSeconds !== undefined && rollout.outcome === undefined
+}
+
+export const erasedText = '(erased)'
+
+/** The end of a watch stores another text, which can quote a value. */
+export function isErasable (record: ProposalRecord): boolean {
+  return !isActive(record) && !isWatched(record)
 }
 
 export function approvalOf ({ events }: ProposalRecord): ProposalEvent | undefined {

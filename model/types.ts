@@ -232,6 +232,13 @@ export interface GuardCommand extends Audited {
   change: GuardChange
 }
 
+/** Erases the values and texts of a proposal that has ended. Needs cluster version 4. */
+export interface ProposalEraseCommand extends Audited {
+  kind: 'proposal-erase'
+  timestamp: number
+  id: number
+}
+
 /** The first command of a database. Sets the cluster id. */
 export interface BootstrapCommand {
   kind: 'bootstrap'
@@ -275,7 +282,7 @@ export type Command = SingleCommand | WritesCommand
 export type SingleCommand =
   BootstrapCommand | WriteCommand | RejectCommand | ForgetCommand | TrimCommand | TrimTenantsCommand |
   SettingsCommand | NodeCommand | NodeRemoveCommand | ClusterVersionCommand | AccessCommand | TokensUsedCommand |
-  ExpiryCommand | LeaseGrantCommand | LeaseRevokeCommand | GuardCommand
+  ExpiryCommand | LeaseGrantCommand | LeaseRevokeCommand | GuardCommand | ProposalEraseCommand
 
 /** Settings of the whole cluster, stored in the database. */
 export interface Settings {

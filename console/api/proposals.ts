@@ -31,7 +31,7 @@ export function useProposal (id: string): Loaded<Proposal> {
     const details = await callExact<ProposalDetails<string>>(url`proposals/${id}`, { signal })
     // A restored cluster can use an id again. The changes must not be replaced while a person reviews them.
     known.plan ??= details.plan
-    if (details.plan !== known.plan) throw new Error('This id now belongs to other changes. Reload the page to see them.')
+    if (details.plan !== known.plan && details.erasedAt === undefined) throw new Error('This id now belongs to other changes. Reload the page to see them.')
     known.details = details
     return await withProgress(details, signal) ?? details
   }, [], updateSeconds)
@@ -48,6 +48,7 @@ async function withProgress (details: ProposalDetails<string>, signal: AbortSign
   const rollout = stages && await get<RolloutDetails>(url`rollouts/${id}`, signal)
   const summary = rollout ?? (await readProposals('proposals', { all: 'true', before: String(id + 1), limit: '1' }, signal)).items[0]
   if (summary?.id !== id || summary.state !== state || summary.updatedAt !== updatedAt) return null
+  if (summary.erasedAt !== details.erasedAt) return null
   // A good watch ends without an event, and the summary then omits `isWatched`.
   const { isWatched, ...unchanged } = details
   return { ...unchanged, ...summary, ...rollout && { rollout, stages: rollout.stages } }

@@ -13,6 +13,7 @@ import { Deliveries } from './proposal/deliveries.tsx'
 import { Differences } from './proposal/differences.tsx'
 import { EffectiveValues } from './proposal/effective-values.tsx'
 import { Effects } from './proposal/effects.tsx'
+import { Erasure } from './proposal/erasure.tsx'
 import { Programs } from './proposal/programs.tsx'
 import { Stages } from './proposal/stages.tsx'
 import { Timeline } from './proposal/timeline.tsx'
@@ -59,6 +60,7 @@ export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) 
         <div class='side'>
           {isOpen && <Effects proposal={proposal} effects={effects} error={checked.error} onCheck={checkAgain} />}
           <Timeline events={proposal.events} />
+          <Erasure proposal={proposal} onChange={reload} />
         </div>
       </div>
     </div>

@@ -30,10 +30,12 @@ interface Props {
   name: string | undefined
   /** Longer values are compared only on demand. */
   openLengthMax: number
+  /** True if the values are only placeholders. */
+  isErased?: boolean
 }
 
 /** One change with its differences, and with all that the values do not show. */
-export function Difference ({ change, name, openLengthMax }: Props) {
+export function Difference ({ change, name, openLengthMax, isErased = false }: Props) {
   const old = change.before ?? change.inherited
   const after = change.data ?? change.inherited
   // A value that gets sealed is a secret.
@@ -53,7 +55,7 @@ export function Difference ({ change, name, openLengthMax }: Props) {
   )
   return (
     <div class='difference'>
-      {length === 0
+      {length === 0 || isErased
         ? head
         : <Details summary={head} isOpen={length <= openLengthMax}><DiffView before={before} after={after} /></Details>}
     </div>

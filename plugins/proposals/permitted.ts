@@ -103,10 +103,10 @@ export class Permitted {
   }
 
   #fitsState (action: ProposalAction): boolean {
-    const { state, rollout, replacedBy } = this.#record
+    const { state, rollout, replacedBy, erasure } = this.#record
     if (!rules[action].states.includes(state)) return false
     if (action === 'pause' || action === 'resume') return (rollout!.isHeld === true) === (action === 'resume')
-    return action !== 'renew' || replacedBy === undefined
+    return action !== 'renew' || (replacedBy ?? erasure) === undefined
   }
 
   #personalRefusal (action: ProposalAction): string | null {

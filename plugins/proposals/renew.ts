@@ -42,8 +42,10 @@ async function renewOnce (
   const { database } = app
   const refusal = (reason: string): Problem => new Problem('RENEWAL_REFUSED', { id, reason })
   const record = await findProposal(app, request, id)
-  new Permitted(app.access.of(request), database.access, record).assert('renew')
   const earlier = await readProposalContent(database.store, id)
+  // The content can be newer than the record.
+  if (earlier.isErased) throw refusal('its values were erased')
+  new Permitted(app.access.of(request), database.access, record).assert('renew')
   const otherTenant = findOtherTenant(database.catalog, earlier)
   if (otherTenant !== null) throw refusal(otherTenant)
   const toOperations = (changes: ProposedChange[]) => (

@@ -8,18 +8,19 @@ import { type AppliedConfiguration, encodeConfiguration, formatOf } from '../row
 import { metaKeys, nodeRowKey } from '../rows/keys.ts'
 import { reconfiguredNodes, leavingNode, updatedNode, type NodeRecord } from './nodes.ts'
 import { changeGuards } from './guard-change.ts'
+import { eraseProposal } from './proposal-erasure.ts'
 import { settingsHash } from './settings-hash.ts'
 import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Workspace } from './workspace.ts'
 import type {
   AccessCommand, Audited, BootstrapCommand, ClusterVersionCommand, LostRange, NodeCommand, NodeRemoveCommand, Settings,
-  SettingsCommand, TokensUsedCommand, GuardCommand,
+  SettingsCommand, TokensUsedCommand, GuardCommand, ProposalEraseCommand,
 } from '../../model/types.ts'
 
 export type ClusterCommand =
   BootstrapCommand | SettingsCommand | NodeCommand | NodeRemoveCommand | ClusterVersionCommand | AccessCommand |
-  TokensUsedCommand | GuardCommand
+  TokensUsedCommand | GuardCommand | ProposalEraseCommand
 
 /** Default settings. They also apply to settings that the data of an earlier release does not contain. */
 export const defaultSettings: Settings = {
@@ -83,7 +84,7 @@ export class Cluster {
 
   /**
    * @throws Problem NODE_REMOVED, MEMBER_NOT_FOUND, LAST_VOTER, INVALID_FIELD, SETTINGS_CHANGED, and those of
-   * `accessEffects` and `changeGuards`
+   * `accessEffects`, `changeGuards` and `eraseProposal`
    */
   execute (workspace: Workspace, command: ClusterCommand): void {
     const { nodes, configuration } = this
@@ -107,6 +108,7 @@ export class Cluster {
         if (changed === null) return
         return this.#setSettings(workspace, command, { ...this.settings, ...changed.lists }, changed.events)
       }
+      case 'proposal-erase': return this.#audit(workspace, command, eraseProposal(workspace, command))
       case 'cluster-version': {
         // A leader can propose the same version twice.
         if (command.version <= this.version) return

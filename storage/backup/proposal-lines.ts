@@ -16,7 +16,8 @@ export async function * proposalLines (
   for (const record of byId.values()) {
     if (slices.isOver) await slices.next()
     const pieces = [encodeLine('proposal', record)]
-    const content = record.events[0]!.revision < since ? null : await view.get('catalog', proposalContentKey(record.id))
+    const { revision } = record.erasure ?? record.events[0]!
+    const content = revision < since ? null : await view.get('catalog', proposalContentKey(record.id))
     if (content !== null) pieces.push(Buffer.from(`{"proposalContent":{"id":${record.id},"content":`), content, Buffer.from('}}\n'))
     yield { pieces, changes: 0 }
   }

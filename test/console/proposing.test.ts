@@ -1,7 +1,8 @@
 import { before, test } from 'tap'
+import { bearer } from '../auth/files.ts'
 import { matches } from '../support/matches.ts'
 import { without } from '../support/requirements.ts'
-import { addConsole } from './page.ts'
+import { addConsole, openPage } from './page.ts'
 import { dev, openServices, production, tenantPath } from './services.ts'
 
 before(addConsole)
@@ -107,5 +108,21 @@ test('proposing', { skip: without('chromium') }, async (t) => {
     await page.waitForURL(/#\/rollouts\/\d+$/)
     matches(t, await request('GET', 'rollouts'), { rollouts: [{ needsApproval: false, stages: [{ ring: 'early' }] }] })
     matches(t, await read(dev, 'WORKERS'), { data: 2 })
+  })
+
+  await t.test('lets only an administrator erase a proposal, and updates the pages of others', async (t) => {
+    const changes = [{ tenant: production, collection: 'env', key: 'DB', data: 'hunter2' }]
+    const { id } = await request('POST', 'imports', { changes, propose: true })
+    await request('POST', `proposals/${id}/withdraw`, {})
+    await page.goto(`${url}/#/proposals/${id}`)
+    await page.getByText('hunter2').waitFor()
+    t.equal(await page.getByRole('button', { name: 'Erase values' }).count(), 0)
+    const admin = await openPage(t, url, `proposals/${id}`, { extraHTTPHeaders: bearer('ann') })
+    await click('Erase values', admin)
+    await click('Erase', admin)
+    for (const each of [admin, page]) {
+      await each.getByText('ann erased the values').waitFor()
+      t.equal(await each.getByText('hunter2').count(), 0)
+    }
   })
 })

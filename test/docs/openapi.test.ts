@@ -204,6 +204,7 @@ const harmless: Record<string, number> = {
   revokeLease: 404,
   getProposal: 404,
   getProposalEffects: 404,
+  eraseProposal: 404,
   getRollout: 404,
   approveProposal: 404,
   rejectProposal: 404,

@@ -35,6 +35,8 @@ const commands: Command[] = [
   { kind: 'guard', timestamp, tenant: 't', change: { action: 'protect', stages: [{ ring: '5%', seconds: 1 }], exempt: ['c'] } },
   { ...write, repair: { aborts: [1] }, attribution: { review: { emergency: 'r' } } },
   { ...write, isBlind: true },
+  { ...write, mark: { tenant: 't', kind: 'git', ifVersion: 1, content: 'AA==' } },
+  { kind: 'proposal-erase', timestamp, id: 17, author: 'ann' },
   { kind: 'tokens-used', timestamp, uses: [{ name: 'n', usedAt: 1 }] },
   { ...write, expiryClock: 5, then: [{ ...write.then[0]!, ttlSeconds: 6 }] },
   { ...write, expiryClock: 5, then: [{ ...write.then[0]!, ttlSeconds: 6, keepPrevious: true }] },

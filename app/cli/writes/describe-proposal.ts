@@ -38,8 +38,8 @@ export function describeProposal (proposal: Proposal, effects?: ProposalEffects)
   ].join('\n')
 }
 
-export function describeChanges ({ changes }: Proposal): string {
-  return withinWholeWrite(changes).map(describeChange).join('')
+export function describeChanges ({ changes, erasedAt }: Proposal): string {
+  return erasedAt === undefined ? withinWholeWrite(changes).map(describeChange).join('') : changes.map(headOf).join('')
 }
 
 export function withTexts ({ changes, ...proposal }: Proposal): ProposalDetails<string> {
@@ -53,8 +53,9 @@ export function visibleLine (text: string): string {
   return escapeInvisible(escapeLine(text))
 }
 
-export function stateText ({ state, reason, revision }: ProposalSummary): string {
-  return state === 'applied' ? `applied at revision ${revision}` : visibleLine(withNote(state, reason))
+export function stateText ({ state, reason, revision, erasedAt }: ProposalSummary): string {
+  if (state === 'applied') return `applied at revision ${revision}`
+  return visibleLine(withNote(state, erasedAt === undefined ? reason : 'erased'))
 }
 
 function tableOf (rows: Row[]): string {
@@ -68,6 +69,7 @@ function factsOf (proposal: Proposal): Row[] {
     ['proposal', String(id)],
     ['state', stateText(proposal)],
     ['blocked', blocked],
+    ['erased', proposal.erasedAt && `${timeText(proposal.erasedAt)} by ${proposal.erasedBy ?? 'an anonymous caller'}`],
     ['author', authorText(author, proposal)],
     ['approver', approver],
     ['message', message],
@@ -79,13 +81,17 @@ function factsOf (proposal: Proposal): Row[] {
   ]
 }
 
-function describeChange (change: Change): string {
-  const { type, tenant, collection, key, before, data, inherited } = change
-  const isDeletion = type.endsWith('delete')
+function headOf (change: Change): string {
+  const { type, tenant, collection, key, before } = change
   const place = `${nameOf(tenant, collection, key)}${key === undefined ? '/' : ''}`
   const name = visibleLine(withNote(place, notesOf(change).join('; ') || undefined))
-  const head = describeDifference({ name, type: isDeletion ? 'removed' : before === undefined ? 'added' : 'changed' })
-  const [old, current] = isDeletion ? [before, inherited] : [before ?? inherited, data]
+  return describeDifference({ name, type: type.endsWith('delete') ? 'removed' : before === undefined ? 'added' : 'changed' })
+}
+
+function describeChange (change: Change): string {
+  const { type, before, data, inherited } = change
+  const head = headOf(change)
+  const [old, current] = type.endsWith('delete') ? [before, inherited] : [before ?? inherited, data]
   if (old !== undefined && current !== undefined) return head + describeWholeValues(old, current)
   const only = old ?? current
   return only === undefined ? head : `${head}    ${visibleLine(shownValue(only.bytes.toString()))}\n`

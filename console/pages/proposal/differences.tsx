@@ -14,6 +14,7 @@ const pageSize = 50
 /** All changes of a proposal in their order, page by page, after the warnings about them. */
 export function Differences ({ proposal, effects }: { proposal: Proposal, effects: ProposalEffects | undefined }) {
   const changes = useMemo(() => withinWholeWrite(proposal.changes), [proposal.changes])
+  const isErased = proposal.erasedAt !== undefined
   const warnings = useMemo(() => reviewWarnings(proposal, effects), [proposal.changes, effects])
   const [view, setView] = useState({ kind: 'all' as Kind | 'all', text: '', start: 0 })
   const { kind, text, start } = view
@@ -48,7 +49,7 @@ export function Differences ({ proposal, effects }: { proposal: Proposal, effect
       )}
       {found.length === 0 && <p class='panel empty'>No change matches.</p>}
       <div key={JSON.stringify(view)}>
-        {groupsOf(found.slice(start, end)).map((group, at) => <Group key={at} changes={group} />)}
+        {groupsOf(found.slice(start, end)).map((group, at) => <Group key={at} changes={group} isErased={isErased} />)}
       </div>
       {found.length > pageSize && (
         <div class='actions pager'>
@@ -61,13 +62,15 @@ export function Differences ({ proposal, effects }: { proposal: Proposal, effect
   )
 }
 
-function Group ({ changes }: { changes: ShownChange[] }) {
+function Group ({ changes, isErased }: { changes: ShownChange[], isErased: boolean }) {
   const { tenant, collection } = changes[0]!
   const names = collection === undefined ? [tenant] : [tenant, collection]
   return (
     <div class='panel card'>
       <h3 class='card-head'><a href={link(['data', ...names])}>{names.join(' › ')}</a></h3>
-      {changes.map((change, at) => <Difference key={at} change={change} name={change.key} openLengthMax={10_000} />)}
+      {changes.map((change, at) => (
+        <Difference key={at} change={change} name={change.key} openLengthMax={10_000} isErased={isErased} />
+      ))}
     </div>
   )
 }

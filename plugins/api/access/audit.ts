@@ -23,7 +23,7 @@ const record = Type.Object({
   revision: Type.Integer({ description: 'Revision of the data at that time.' }),
   identity: Type.Union([Type.String(), Type.Null()], { description: 'The caller. Null for an anonymous caller, and for the cluster itself.' }),
   action: Type.String({ description: `Kind of change: ${auditActions.map((action) => `\`${action}\``).join(', ')}. Later releases can add kinds.` }),
-  target: Type.String({ description: 'Name of the token, issuer, setting or hook, subject of the rule, or id of the member.' }),
+  target: Type.String({ description: 'Name of the token, issuer, setting or hook, subject of the rule, or id of the member or proposal.' }),
   details: Type.Record(Type.String(), Type.Any(), { description: 'The new state, without secrets. Large values are shortened.' }),
 }, { examples: [example] })
 

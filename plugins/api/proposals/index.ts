@@ -15,6 +15,7 @@ import { locate } from '../../proposals/locate.ts'
 import { renew } from '../../proposals/renew.ts'
 import { jsonBytesWith } from '../../../model/json/raw-json.ts'
 import { effectsRoute } from './effects.ts'
+import { eraseRoute } from './erase.ts'
 import { listRoutes } from './lists.ts'
 import { renderProgress } from './progress.ts'
 import { acceptSubmission, renderChanges, renderEvent, renderProposal } from './render.ts'
@@ -76,6 +77,7 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
   })
 
   effectsRoute(instance)
+  eraseRoute(instance)
 
   app.get('/rollouts/:id', {
     config,

@@ -47,6 +47,8 @@ export function renderProposal (request: FastifyRequest, record: ProposalRecord)
     previous: write?.previous,
     revision: write?.revision,
     replacedBy,
+    erasedAt: record.erasure && timeText(record.erasure.timestamp),
+    erasedBy: record.erasure?.identity,
     isWatched: isWatched(record) || undefined,
     verdict: record.rollout?.outcome,
     ...renderStaging(record, unstoredMs),

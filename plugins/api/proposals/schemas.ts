@@ -146,6 +146,8 @@ export const proposal = Type.Object({
   previous: Type.Optional(integer('Once applied: the revision before the write.')),
   revision: Type.Optional(integer('Once applied: the last revision of the write. Pass it to the undo.')),
   replacedBy: Type.Optional(integer('Id of the proposal that has replaced this one.')),
+  erasedAt: Type.Optional(time('Set if an administrator has replaced the values, the message, the reasons and the plan with `(erased)`.')),
+  erasedBy: Type.Optional(Type.String({ description: 'Identity of that administrator.' })),
   isWatched: Type.Optional(Type.Boolean({ description: 'True while the cluster watches the last write of a rollout, and can still undo it.' })),
   verdict: Type.Optional(Type.Object({
     result: Type.Enum([...verdictResults]),

@@ -113,7 +113,13 @@ function unroutedProblem (app: FastifyInstance, { method, url, originalUrl }: Fa
 }
 
 function allowedMethods (app: FastifyInstance, url: string): string[] {
-  return app.supportedMethods.filter((method) => app.findRoute({ method: method as HTTPMethods, url }) !== null)
+  const found = app.supportedMethods.flatMap((method) => {
+    const route = app.findRoute({ method: method as HTTPMethods, url })
+    return route === null ? [] : { method, isStatic: Object.keys(route.params).length === 0 }
+  })
+  // `/proposals/events` also matches `/proposals/:id`.
+  const exact = found.filter(({ isStatic }) => isStatic)
+  return (exact.length > 0 ? exact : found).map(({ method }) => method)
 }
 
 // A write that the fast path has started must get its response during a shutdown.

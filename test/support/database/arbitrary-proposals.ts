@@ -4,6 +4,7 @@ import type { Command, CommandDraft, Operation, WriteDraft } from '../../../mode
 import { abortWrite, conditionalWrite, finalWrite, stepWrite } from '../../../plugins/proposals/step-writes.ts'
 import { planOverrides } from '../../../plugins/proposals/stages.ts'
 import type { Database } from '../../../storage/database/database.ts'
+import { readMark } from '../../../storage/read/marks.ts'
 import { readProposalContent } from '../../../storage/read/proposals.ts'
 import fc from '../fast-check.ts'
 import { startProposal } from './start-proposal.ts'
@@ -68,8 +69,22 @@ export async function trialStep (database: Database, action: TrialAction): Promi
 const trialPlans = fc.array(trialAction, { minLength: 2, maxLength: 5 }).map((actions): Plan[] => (
   [async () => version4, ...actions.map((action): Plan => (database) => trialStep(database, action))]))
 
+/** The proposal can be active, erased or missing. */
+const erasure = fc.nat({ max: 2 }).map((age): Plan[] => [
+  async () => version4,
+  async ({ proposals }) => ({ kind: 'proposal-erase', id: Math.max(1, proposals.counters.lastId - age), author: 'ann' }),
+])
+
+/** Starts a proposal that replaces a mark, or that fails because of it. */
+const marked = fc.tuple(start, fc.constantFrom('b', 'missing'), fc.base64String(), fc.boolean())
+  .map(([plan, tenant, content, isOutdated]): Plan[] => [async () => version4, async (database) => {
+    const { version } = await readMark(database.store, { tenant, kind: 'git' })
+    return { ...await plan(database), mark: { tenant, kind: 'git', ifVersion: version + Number(isOutdated), content } } as WriteDraft
+  }])
+
 /** Steps of proposals and rollouts for the collection `c` of the tenant `b`. Each command depends on the data. */
-export const proposalSteps = fc.oneof(fc.tuple(start), fc.tuple(start, advance), fc.tuple(advance), trialPlans)
+export const proposalSteps = fc.oneof(
+  fc.tuple(start), fc.tuple(start, advance), fc.tuple(advance), trialPlans, erasure, marked)
   .map((plans) => [async () => createRing, ...plans].map((plan) => async (database: Database): Promise<Command> => {
     const write = await plan(database).catch((error) => {
       if (error instanceof Problem) return createRing

@@ -10,7 +10,8 @@ import { reviewWarnings } from '../../../../presentation/review.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { jsonWith, type RawJson } from '../../../../model/json/raw-json.ts'
 import { isRolling } from '../../../../model/proposal-record.ts'
-import { callOnce } from '../../api/call.ts'
+import { callOnce, isRejection } from '../../api/call.ts'
+import { oldNodeError } from '../../api/old-node.ts'
 import { idArgument, messageOption } from '../../options/arguments.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { confirm } from '../../terminal/confirm.ts'
@@ -54,7 +55,8 @@ Examples:
   changewell proposals acme
   changewell proposals show 17
   changewell proposals approve 17 --yes --wait 60s
-  changewell proposals reject 17 -m 'The pool is too small'`)
+  changewell proposals reject 17 -m 'The pool is too small'
+  changewell proposals erase 17 --yes`)
 
   const add = (name: string, description: string): Command => (
     addNodeCommand(command, name, description).addArgument(idArgument('proposal')))
@@ -84,6 +86,9 @@ Examples:
       const { url, message, stages } = options
       await finishSubmission(await request<Submitted>(url, 'POST', `/proposals/${id}/renew`, { message, stages }), options)
     })
+  add('erase', 'Remove a secret from a proposal or a rollout that has ended: erase its values, message and reasons. Its people and keys stay. Requires the role admin.')
+    .option('--yes', 'Do not ask for confirmation')
+    .action(erase)
 }
 
 async function list (tenant: string | undefined, { url, json, all }: NodeOptions & { all?: true }): Promise<void> {
@@ -150,6 +155,18 @@ async function review (id: number, options: ApproveOptions): Promise<string> {
   }
   await confirm(`${stages === undefined ? 'Apply' : 'Roll out'} ${count(changeCount, 'change')}?`, 'the approval')
   return plan
+}
+
+async function erase (id: number, { url, json, yes }: NodeOptions & { yes?: true }): Promise<void> {
+  if (!yes) await confirm(`Erase the values, the message and the reasons of proposal ${id} for good?`, 'the erasure')
+  await callOnce(url, 'DELETE', `/proposals/${id}`).catch((error: unknown) => {
+    const isOld = isRejection(error, 'METHOD_NOT_ALLOWED') || isRejection(error, 'ROUTE_NOT_FOUND')
+    throw isOld ? oldNodeError('the erasure of proposals') : error
+  })
+  if (json) printJson({ id, erased: true })
+  else stdout.write(`proposal ${id}: erased\n`)
+  stderr.write('The history, other proposals and earlier backups can have the same values. ' +
+    'See "Remove a secret that was stored by mistake" in the manual.\n')
 }
 
 async function readReview (url: string, id: number): Promise<Review> {
