@@ -447,6 +447,20 @@ export const errors: ErrorTable = {
     detail: undoConflictDetail,
     example: { tenant: 'acme', collection: 'settings', key: 'checkout', revision: 1047, undone: 1042, previous: 1041 },
   },
+  MARK_CHANGED: {
+    status: 412,
+    title: 'Mark changed',
+    detail: ({ tenant }) => `Another folder was applied to ${quoted(tenant)} since the mark was read. Nothing was written. ` +
+      'Read the mark and the data again, and make a new plan.',
+    example: { tenant: 'acme' },
+  },
+  MARK_LIMIT_REACHED: {
+    status: 409,
+    title: 'Too many marks',
+    detail: ({ limit }) => `The marks of all tenants have reached ${limit} bytes, and the caller has used its share of the reserve. ` +
+      'Nothing was written. Delete tenants that are no longer needed, or apply one folder to their parent.',
+    example: { limit: 67108864 },
+  },
   PLAN_OUTDATED: {
     status: 412,
     title: 'Data changed since the preview',

@@ -1,6 +1,7 @@
 import { accessActions, type AccessChange, type Attribution } from './access.ts'
 import { BinaryReader, BinaryWriter } from '../lib/binary.ts'
 import { supportedClusterVersion } from './cluster-version.ts'
+import type { MarkChange } from './mark.ts'
 import { reviewFields, type ProposalStep, type Review } from './proposal-record.ts'
 import { guardActions } from './protection.ts'
 import { receiptIdBytes } from './receipt.ts'
@@ -42,8 +43,8 @@ const allLaterFlags = Object.values(laterFlags).reduce((all, flag) => all | flag
 /** Each field has one bit in a byte of flags, and the fields follow in this order. */
 const attributionFields = ['tokenId', 'root', 'actor'] as const
 
-/** More bits in the same byte. The first three are for fields that follow as JSON. */
-const proposalFlags = { review: 8, step: 16, repair: 32, isBlind: 64 }
+/** More bits in the same byte. All but `isBlind` are for fields that follow as JSON. */
+const proposalFlags = { review: 8, step: 16, repair: 32, isBlind: 64, mark: 128 }
 
 const settingNames: Record<Exclude<keyof Settings, 'protections' | 'freezes'>, 1> = {
   historyDays: 1,
@@ -315,7 +316,7 @@ function readAnyWrite (from: BinaryReader, timestamp: number): WriteCommand {
 
 function writeWrite (out: BinaryWriter, command: WriteCommand): void {
   const { idempotency, expectedTenantNames, expectedCollections, author, expiryClock } = command
-  const isAttributed = (command.attribution ?? command.step ?? command.repair ?? command.isBlind) !== undefined
+  const isAttributed = (command.attribution ?? command.step ?? command.repair ?? command.isBlind ?? command.mark) !== undefined
   out.u8((idempotency === undefined ? 0 : 1) | (command.else === undefined ? 0 : 2) |
     (expectedTenantNames === undefined ? 0 : 4) | (author === undefined ? 0 : 8) |
     (command.skipsSchemas === undefined ? 0 : 16) | (expiryClock === undefined ? 0 : 32) |
@@ -337,22 +338,24 @@ function writeWrite (out: BinaryWriter, command: WriteCommand): void {
   if (command.else !== undefined) writeOperations(out, command.else)
 }
 
-type Attributed = Pick<WriteCommand, 'attribution' | 'step' | 'repair' | 'isBlind'>
+type Attributed = Pick<WriteCommand, 'attribution' | 'step' | 'repair' | 'isBlind' | 'mark'>
 
-function writeAttribution (out: BinaryWriter, { attribution = {}, step, repair, isBlind }: Attributed): void {
+function writeAttribution (out: BinaryWriter, { attribution = {}, step, repair, isBlind, mark }: Attributed): void {
   const { review } = attribution
   let flags = (review === undefined ? 0 : proposalFlags.review) | (step === undefined ? 0 : proposalFlags.step) |
-    (repair === undefined ? 0 : proposalFlags.repair) | (isBlind === undefined ? 0 : proposalFlags.isBlind)
+    (repair === undefined ? 0 : proposalFlags.repair) | (isBlind === undefined ? 0 : proposalFlags.isBlind) |
+    (mark === undefined ? 0 : proposalFlags.mark)
   for (const [bit, name] of attributionFields.entries()) if (attribution[name] !== undefined) flags |= 1 << bit
   out.u8(flags)
   for (const name of attributionFields) if (attribution[name] !== undefined) out.text(attribution[name])
   if (review !== undefined) out.bytes(Buffer.from(JSON.stringify(review)))
   if (step !== undefined) out.bytes(Buffer.from(JSON.stringify(step)))
   if (repair !== undefined) out.bytes(Buffer.from(JSON.stringify(repair)))
+  if (mark !== undefined) out.bytes(Buffer.from(JSON.stringify(mark)))
 }
 
 function readAttribution (from: BinaryReader): Attributed {
-  const flags = readFlags(from, 2 * proposalFlags.isBlind - 1)
+  const flags = from.u8()
   if (flags === 0) throw new UnknownCommandError('with an empty attribution')
   const attribution: Attribution = {}
   for (const [bit, name] of attributionFields.entries()) if ((flags & 1 << bit) !== 0) attribution[name] = from.text()
@@ -372,6 +375,10 @@ function readAttribution (from: BinaryReader): Attributed {
     assertKnownFields(fields.repair, { aborts: 1 })
   }
   if ((flags & proposalFlags.isBlind) !== 0) fields.isBlind = true
+  if ((flags & proposalFlags.mark) !== 0) {
+    fields.mark = JSON.parse(from.bytes().toString()) as MarkChange
+    assertKnownFields(fields.mark, { tenant: 1, kind: 1, ifVersion: 1, content: 1 })
+  }
   return fields
 }
 
@@ -563,6 +570,7 @@ export function addTimestamp (draft: CommandDraft, timestamp: number, expiresAt:
   if (draft.step !== undefined) command.step = draft.step
   if (draft.repair !== undefined) command.repair = draft.repair
   if (draft.isBlind !== undefined) command.isBlind = true
+  if (draft.mark !== undefined) command.mark = draft.mark
   if (draft.skipsSchemas !== undefined) command.skipsSchemas = true
   if (otherwise !== undefined) command.else = otherwise
   if (expectedTenantNames !== undefined) command.expectedTenantNames = expectedTenantNames
@@ -589,6 +597,7 @@ export function addReceipt (draft: WriteDraft, receipt: Receipt): WriteDraft {
   if (draft.step !== undefined) write.step = draft.step
   if (draft.repair !== undefined) write.repair = draft.repair
   if (draft.isBlind !== undefined) write.isBlind = true
+  if (draft.mark !== undefined) write.mark = draft.mark
   if (draft.skipsSchemas !== undefined) write.skipsSchemas = true
   if (otherwise !== undefined) write.else = otherwise
   if (expectedTenantNames !== undefined) write.expectedTenantNames = expectedTenantNames

@@ -100,6 +100,8 @@ export interface Problems {
   COLLECTION_EXISTS: { tenant: string, collection: string }
   COLLECTION_NOT_EMPTY: { tenant: string, collection: string }
   PLAN_OUTDATED: { revision: number }
+  MARK_CHANGED: { tenant: string }
+  MARK_LIMIT_REACHED: { limit: number }
   /** The write to undo follows `previous`, and ends at `undone`. `revision` belongs to the later write. */
   UNDO_CONFLICT: {
     tenant: string

@@ -1,3 +1,4 @@
+import type { MarkChange } from './mark.ts'
 import type { AccessChange, AccessCheck, Attribution } from './access.ts'
 import type {
   CatalogChangeType, ChangeType, Compare, ExpectedCollection, ExpectedTenantName, KeyIds, Operation,
@@ -89,6 +90,7 @@ export interface WriteCommand extends Authored {
    * a guess. Needs cluster version 4.
    */
   isBlind?: true
+  mark?: MarkChange
   /**
    * Splits `compare` and `then` into independent writes, which are applied in this order. Without parts, the whole
    * write is atomic.

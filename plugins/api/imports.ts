@@ -6,6 +6,7 @@ import { assertClusterVersion } from '../../model/cluster-version.ts'
 import { decodeCollectionUpdate } from '../../model/collection-update.ts'
 import { importBytesMax, importChangesMax } from '../../model/import-limits.ts'
 import { parseEnvelope } from '../../model/json/envelope.ts'
+import { joinParts } from '../../model/mark.ts'
 import { validateMessage } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { Type } from '../../lib/schema-type.ts'
@@ -17,6 +18,7 @@ import { isSubmission, submit } from '../proposals/submit.ts'
 import type { SuccessfulOutcome, WriteRequest } from '../writes/index.ts'
 import { assertUndoable, change, expectationOf, operationOf } from './import-changes.ts'
 import { checkCommit, statedCommit } from './import-commit.ts'
+import { markChange } from './marks.ts'
 import { skippedChecks } from './planned-write.ts'
 import { acceptSubmission, renderStaging } from './proposals/render.ts'
 import { plannedStaging, submission, submitted } from './proposals/schemas.ts'
@@ -33,6 +35,7 @@ const body = Type.Object({
   message: Type.Optional(newMessage),
   commit: statedCommit,
   dryRun: Type.Optional(Type.Boolean({ description: 'Writes nothing, but fails if the import would fail. Validation hooks are called with `"dryRun":true`. The role `read` is enough: see `skippedChecks`.' })),
+  mark: Type.Optional(markChange),
   ...submission,
 }, {
   additionalProperties: false,
@@ -80,6 +83,7 @@ async function imports (instance: FastifyInstance): Promise<void> {
     })
     const at = (branch: string, place: number): string => `/changes/${branch === 'compare' ? conditional[place] : place}`
     const write: WriteRequest = { compare, then, at, fields: { tags: '/tags' }, allowsReaders: dryRun === true }
+    if (request.body.mark !== undefined && dryRun !== true) write.mark = joinParts(request.body.mark)
     if (request.body.propose === true) write.role = 'propose'
     if (request.body.commit !== undefined) {
       checkCommit(request.body.commit)

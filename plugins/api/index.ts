@@ -17,6 +17,7 @@ import locks from './locks.ts'
 import metrics from './metrics.ts'
 import promotions from './promotions.ts'
 import proposals from './proposals/index.ts'
+import marks from './marks.ts'
 import protection from './protection/index.ts'
 import queue from './queue.ts'
 import reach from './reach.ts'
@@ -47,6 +48,7 @@ const groups = [
   promotions,
   proposals,
   protection,
+  marks,
   reach,
   receipts,
   downloads,

@@ -7,6 +7,7 @@ import { invalidField, Problem, type OperationPlace } from '../../model/problem.
 import { versionRefusal } from '../../model/cluster-version.ts'
 import { encodeDraft } from '../../model/command.ts'
 import { recordedCommit, type StatedCommit } from '../../model/commit.ts'
+import { roleForMark, type MarkChange } from '../../model/mark.ts'
 import type { ProposalRecord } from '../../model/proposal-record.ts'
 import { guardLimits } from '../../model/protection.ts'
 import type {
@@ -63,6 +64,8 @@ export interface WriteRequest {
   undoes?: Pick<ProposalRecord, 'id' | 'version'>
   /** The write only returns to values that were in effect, so it passes protections and freezes. */
   isRepair?: boolean
+  /** Errors name it as the member `mark` of the body. */
+  mark?: MarkChange
   /** See `Origin.refusal`. */
   refusal?: () => Problem | null
 }
@@ -123,11 +126,15 @@ async function writes (app: FastifyInstance): Promise<void> {
   app.decorate('prepareWrite', (request, {
     compare = [], then, else: otherwise, at = () => '', fields = {}, supportsConditions = false, idempotencyKey,
     skipsSchemas = false, expectedTenantNames: plannedNames = [], expectedCollections = [], allowsReaders = false,
-    role = 'write', undoes, isProposed = false, isRepair = false, commit,
+    role = 'write', undoes, isProposed = false, isRepair = false, mark, commit,
   }) => {
     const access = app.access.of(request)
     const dryRunRights = allowsReaders ? rightsOf(access) : null
     assertPermissions(access, { compare, then, else: otherwise ?? [], role }, at, dryRunRights)
+    if (mark !== undefined) {
+      checkFault(validateTenantName(mark.tenant), '/mark/tenant')
+      access.assert(roleForMark(mark.kind), mark.tenant, '/mark')
+    }
     if (!supportsConditions) rejectConditions(request)
     const { isLow, freeBytes, neededBytes } = app.diskSpace
     if (isLow) throw new Problem('DISK_FULL', { freeBytes, neededBytes })
@@ -151,6 +158,7 @@ async function writes (app: FastifyInstance): Promise<void> {
     if (plannedNames.length > 0) write.expectedTenantNames = plannedNames
     // The stated commit is part of the fingerprint. Its confirmation is not, because a retry can have another token.
     if (commit !== undefined) write.attribution = { review: recordedCommit(commit) }
+    if (mark !== undefined) write.mark = mark
     const key = idempotencyKeyOf(request, idempotencyKey, config.idempotencyKeyBytesMax)
     const { authored } = access
     if (key !== null) write.idempotency = { key: keyWithIdentity(key, authored), fingerprint: fingerprintOf(write) }

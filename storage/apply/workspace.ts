@@ -9,6 +9,7 @@ import { chainEffects } from '../rows/checksum.ts'
 import type { Guards } from '../rows/guards.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import type { Leases } from '../rows/leases.ts'
+import type { Marks } from '../rows/marks.ts'
 import type { StoredReceipt } from '../rows/outcomes.ts'
 import type { Proposals } from '../rows/proposals.ts'
 import type { Position } from '../rows/meta.ts'
@@ -56,6 +57,7 @@ interface WorkspaceOptions {
   gaps: Map<number, HistoryGap>
   leases: Leases
   proposals: Proposals
+  marks: Marks
   access: AccessRecords
   limits: readonly TenantLimits[]
   guards: Guards | null
@@ -111,9 +113,10 @@ export class Workspace {
   readonly gaps: Map<number, HistoryGap>
   /** A rollback does not restore these lists. The rule for `gaps` also applies to them. */
   readonly tenantLists: TenantLists
-  /** A command that changes the leases or the proposals must call `onRollback`. */
+  /** A command that changes the leases, the proposals or the marks must call `onRollback`. */
   readonly leases: Leases
   readonly proposals: Proposals
+  readonly marks: Marks
   readonly expiryNews: ExpiryNews = { deadline: Infinity, leases: [] }
   readonly limits: readonly TenantLimits[]
   /** Null without protections and freezes. */
@@ -150,7 +153,7 @@ export class Workspace {
 
   constructor ({
     store, cache, pending, catalog, position, lastOutcomes, tenantLists, usage, gaps, limits, clusterVersion,
-    leases, proposals, access, guards, neededRows,
+    leases, proposals, marks, access, guards, neededRows,
   }: WorkspaceOptions) {
     this.#pending = pending
     this.#store = store
@@ -161,6 +164,7 @@ export class Workspace {
     this.gaps = gaps
     this.leases = leases
     this.proposals = proposals
+    this.marks = marks
     this.access = access
     this.tenantLists = tenantLists
     this.limits = limits

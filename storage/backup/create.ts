@@ -19,6 +19,7 @@ import { decodeTenantList, tenantListRange } from '../rows/tenant-lists.ts'
 import { accessLines } from './access-lines.ts'
 import { earlierStates } from './earlier-states.ts'
 import { leaseLines } from './lease-lines.ts'
+import { markLines } from './mark-lines.ts'
 import { proposalLines } from './proposal-lines.ts'
 import { encodeChangeLine, encodeLine } from './lines.ts'
 import { backupVersion, type BackupEnd, type BackupHeader } from '../../formats/backup/header.ts'
@@ -274,6 +275,7 @@ async function * clusterLines (view: View, since: number): Lines {
   yield * requestLines(view, since)
   yield * leaseLines(view, null)
   yield * proposalLines(view, since)
+  yield * markLines(view, since)
   for await (const pieces of accessLines(view, since)) yield { pieces, changes: 0 }
 }
 

@@ -8,6 +8,7 @@ import type { StoredRequest } from '../rows/outcomes.ts'
 import type { PackedOutcome } from '../rows/packed-outcome.ts'
 import type { Expiry } from '../../model/types.ts'
 import type { Lease } from '../rows/leases.ts'
+import type { MarkRecord } from '../../model/mark.ts'
 import type { ProposalCounters } from '../rows/proposals.ts'
 import type { ProposalContent, ProposalRecord } from '../../model/proposal-record.ts'
 import type { BackupEnd, BackupHeader } from '../../formats/backup/header.ts'
@@ -71,6 +72,7 @@ interface Lines {
   proposalCounters: ProposalCounters
   proposal: ProposalRecord
   proposalContent: { id: number, content: ProposalContent }
+  mark: MarkRecord & { content?: string }
   end: BackupEnd
 }
 

@@ -11,6 +11,7 @@ import { positionOf, type BackupLine } from './lines.ts'
 import type { BackupHeader } from '../../formats/backup/header.ts'
 import { BackupError } from '../../formats/backup/members.ts'
 import type { BackupItem } from '../../formats/backup/read.ts'
+import { RestoredMarks } from './mark-lines.ts'
 import { RestoredProposals } from './proposal-lines.ts'
 import { RowWriter } from './row-writer.ts'
 
@@ -42,7 +43,7 @@ export async function restoreBackup (
   let last: BackupHeader | null = null
   let replayer: ChangeReplayer | null = null
   let writer: RowWriter | ChangeReplayer | null = null
-  const records = [new RestoredAccess(), new RestoredLeases(), new RestoredProposals()]
+  const records = [new RestoredAccess(), new RestoredLeases(), new RestoredProposals(), new RestoredMarks()]
   const others = { add: (line: BackupLine) => records.forEach((each) => each.add(line)) }
   for await (const item of items) {
     if (item.kind === 'header') {

@@ -17,6 +17,7 @@ import type { NodeRecord } from '../apply/nodes.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import type { Leases } from '../rows/leases.ts'
 import type { OutcomeChunks } from '../rows/outcomes.ts'
+import type { Marks } from '../rows/marks.ts'
 import type { Proposals } from '../rows/proposals.ts'
 import type { TenantLists } from '../rows/tenant-lists.ts'
 import { noReach, type GuardReach } from '../../model/protection.ts'
@@ -82,6 +83,7 @@ export class Database {
   leases!: Leases
   /** Can be ahead of `catalog`: see `betweenBatches`. A restore replaces this object. */
   proposals!: Proposals
+  #marks!: Marks
   /** Reads reject with the problem NOT_READY while `isIncomplete` is true. */
   readonly store: Store
   /** Recently used rows of the families `entries` and `requests`. */
@@ -486,6 +488,7 @@ export class Database {
       gaps: this.gaps,
       leases: this.leases,
       proposals: this.proposals,
+      marks: this.#marks,
       limits: this.settings.tenants,
       guards,
       clusterVersion: this.clusterVersion,
@@ -554,7 +557,8 @@ export class Database {
   }
 
   #setState ({
-    catalogs, position, outcomes, tenantLists, usage, inverseIndex, gaps, leases, proposals, cluster, isIncomplete,
+    catalogs, position, outcomes, tenantLists, usage, inverseIndex, gaps, leases, proposals, marks, cluster,
+    isIncomplete,
   }: DatabaseState): void {
     this.catalog = catalogs[0]
     this.#working = catalogs[1]
@@ -566,6 +570,7 @@ export class Database {
     this.gaps = gaps
     this.leases = leases
     this.proposals = proposals
+    this.#marks = marks
     this.#cluster.replace(cluster)
     this.#isIncomplete = isIncomplete
   }

@@ -7,6 +7,7 @@ import { readAccessRecords, readAuditIndex } from '../read/access.ts'
 import { readCatalog, readGaps } from '../read/catalog.ts'
 import { readLeases } from '../read/expiry.ts'
 import { readChanges } from '../read/history.ts'
+import { readMarks } from '../read/marks.ts'
 import { readProposals } from '../read/proposals.ts'
 import { computeUsage, readUsage } from '../read/usage.ts'
 import { firstKnownWriteEnd } from '../read/write-bounds.ts'
@@ -20,6 +21,7 @@ import {
   decodeConfiguration, decodeLostRanges, decodePosition, initialPosition, readClusterVersion, type Position,
 } from '../rows/meta.ts'
 import { chunksUntil, OutcomeChunks } from '../rows/outcomes.ts'
+import { Marks } from '../rows/marks.ts'
 import { Proposals } from '../rows/proposals.ts'
 import { firstRow, type Store, type View } from '../rows/store.ts'
 import { firstListed, TenantLists } from '../rows/tenant-lists.ts'
@@ -40,6 +42,7 @@ export interface DatabaseState {
   gaps: Map<number, HistoryGap>
   leases: Leases
   proposals: Proposals
+  marks: Marks
   cluster: ClusterState
   /** True if a restore was interrupted. In this case, the rows are incomplete and are not loaded. */
   isIncomplete: boolean
@@ -71,6 +74,7 @@ export async function readState (
     gaps: await readGapsWithWriteEnds(store, position),
     leases: await readLeases(store),
     proposals: await readProposals(store),
+    marks: await readMarks(store),
     outcomes: new OutcomeChunks(await firstRow(store, 'requests', chunksUntil(position.index), { reverse: true })),
     tenantLists: new TenantLists(await readChanges(store, firstListed(position.revision), position.revision)),
     cluster: {
@@ -103,6 +107,7 @@ export function incompleteState (access = new AccessRecords()): DatabaseState {
     gaps: new Map(),
     leases: new Leases(),
     proposals: new Proposals(),
+    marks: new Marks(),
     cluster: {
       clusterId: null,
       version: firstClusterVersion,

@@ -230,7 +230,7 @@ export async function upgradeChunks (store: Store, operations: RowOperations): P
 /** The same write can succeed later, when there is room, its token has a new lifetime, or a freeze has ended. */
 const temporaryCodes: readonly ProblemCode[] = [
   'SHARE_EXCEEDED', 'QUOTA_EXCEEDED', 'LEASE_LIMIT_REACHED', 'CREDENTIAL_EXPIRED', 'PROPOSAL_LIMIT_REACHED',
-  'STAGES_REQUIRED', 'TENANT_FROZEN',
+  'STAGES_REQUIRED', 'TENANT_FROZEN', 'MARK_LIMIT_REACHED',
 ]
 
 /** An idempotency key does not store such an outcome. A change of this rule needs a new cluster version. */

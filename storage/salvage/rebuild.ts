@@ -12,6 +12,7 @@ import {
 } from '../rows/keys.ts'
 import { expiryIndexKey } from '../rows/expiry.ts'
 import { leaseRows } from '../rows/leases.ts'
+import { markRows } from '../rows/marks.ts'
 import { proposalRows } from '../rows/proposals.ts'
 import { decodePosition, encodePosition, type Position } from '../rows/meta.ts'
 import { valueExpiry, valueRevision } from '../rows/value.ts'
@@ -70,7 +71,7 @@ export async function rebuild (
   }
   for await (const rows of rowsOf('catalog')) {
     catalog.addRows(rows, revisionMax)
-    const ranges = [accessRows, auditRows, leaseRows, proposalRows]
+    const ranges = [accessRows, auditRows, leaseRows, markRows, proposalRows]
     const kept = rows.filter(({ key }) => ranges.some((range) => isInRange(key, range)))
     await write(to, (batch) => { for (const { key, value } of kept) batch.put('catalog', key, value) })
   }

@@ -131,6 +131,16 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     await team.until((await start()).body.id, ({ stages }) => stages[0].state === 'confirming')
     return await start()
   },
+  MARK_CHANGED: () => shared.put('/tenants/acme/marks/git', { ifVersion: 7, parts: [] }),
+  async MARK_LIMIT_REACHED (t) {
+    const node = await startNode(t)
+    const parts = Array(32).fill('A'.repeat(64 * 1024))
+    for (let at = 0; ; at++) {
+      await node.post('/tenants', { name: `t${at}` })
+      const response = await node.put(`/tenants/t${at}/marks/git`, { ifVersion: 0, parts })
+      if (response.status !== 200) return response
+    }
+  },
   async STAGES_REQUIRED () {
     await shared.post('/tenants', { name: 'protected' })
     await shared.put('/tenants/protected/protection', { stages: [{ ring: '5%', seconds: 60 }] })

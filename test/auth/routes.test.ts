@@ -169,6 +169,7 @@ const table: Record<string, Case[]> = {
   'POST /tenants/:tenant/revert': [{ allowed: ['all'], url: `${acme}/revert`, body: { revision: 2, dryRun: true } }],
   'POST /changes/:revision/undo': [{ allowed: ['all'], url: '/changes/2/undo', body: { dryRun: true } }],
 
+  'DELETE /proposals/:id': [{ allowed: admin, url: '/proposals/99' }],
   // test/proposals checks the roles for each proposal.
   'GET /proposals': [{ allowed: readsSomething }, { allowed: readsAcme, url: '/proposals?tenant=acme' }],
   'GET /proposals/events': [{ allowed: readsSomething }, { allowed: readsAcme, url: '/proposals/events?tenant=1' }],
@@ -187,6 +188,10 @@ const table: Record<string, Case[]> = {
   'DELETE /tenants/:tenant/protection': [{ allowed: admin, url: `${acme}/protection` }],
   'PUT /tenants/:tenant/freeze': [{ allowed: writesAcme, url: `${acme}/freeze`, body: { reason: 'r' } }],
   'DELETE /tenants/:tenant/freeze': [{ allowed: writesAcme, url: `${acme}/freeze` }],
+
+  // test/tree/marks.test.ts checks the role `propose`.
+  'GET /tenants/:tenant/marks/:kind': [{ allowed: readsAcme, url: `${acme}/marks/git` }],
+  'PUT /tenants/:tenant/marks/:kind': [{ allowed: writesAcme, url: `${acme}/marks/git`, body: { ifVersion: 99, parts: [] } }],
 
   'GET /receipts/:id': [{ allowed: any, url: '/receipts/none' }],
   'GET /queue': [{ allowed: admin }],

@@ -110,7 +110,7 @@ export class WriteQueue {
       }
       group.push(write)
       commands.push(command)
-      bytes += sizeOf(draft.compare) + sizeOf(draft.then) + sizeOf(draft.else ?? [])
+      bytes += sizeOf(draft.compare) + sizeOf(draft.then) + sizeOf(draft.else ?? []) + (draft.mark?.content.length ?? 0)
       bytes += stepBytesOf(draft.step)
       if (bytes < entryBytesMax) continue
       this.#propose(group, commands, timestamp)

@@ -1,0 +1,94 @@
+import type { FastifyInstance } from 'fastify'
+import fp from 'fastify-plugin'
+import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
+import { Type } from '../../lib/schema-type.ts'
+import { assertClusterVersion } from '../../model/cluster-version.ts'
+import { joinParts, markKinds, markLimits, markPartBytes, roleForMark } from '../../model/mark.ts'
+import { isDecimal, validateReference } from '../../model/names.ts'
+import { readMark } from '../../storage/read/marks.ts'
+import { checkFault } from '../http/checks.ts'
+import { problems, tenantParams } from '../http/route-schemas.ts'
+
+const kind = Type.Enum([...markKinds], {
+  description: 'The way of applying: `git` for `--git`, `proposed` for `--git --propose`, and `folder` without `--git`.',
+  examples: ['git'],
+})
+
+const replacement = {
+  ifVersion: Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description: 'The version that the mark must have.' }),
+  parts: Type.Array(Type.String({ maxLength: markPartBytes, pattern: '^[A-Za-z0-9+/=]*$' }), {
+    maxItems: markLimits.contentBytes / markPartBytes, description: 'The content in Base64. The node joins the parts, and does not interpret them.',
+  }),
+}
+
+/** The member of `POST /imports`. */
+export const markChange = Type.Object({ tenant: tenantParams('acme').properties.tenant, kind, ...replacement }, {
+  additionalProperties: false,
+  description: 'Replaces the mark of the tenant with this name in the same step, also if the request starts a rollout or a proposal. ' +
+    'A dry run ignores it. See `PUT /tenants/{tenant}/marks/{kind}`.',
+})
+
+const version = Type.Integer({ minimum: 0, description: 'Counts the replacements of the mark.' })
+const params = Type.Object({ ...tenantParams('no-such-tenant').properties, kind })
+const querystring = Type.Object({}, { additionalProperties: false })
+const requirements = 'Requires cluster version 4. Returns 404 if an id names no tenant.'
+
+async function marks (instance: FastifyInstance): Promise<void> {
+  const app = instance.withTypeProvider<TypeBoxTypeProvider>()
+  const { database, raft } = app
+
+  app.get('/tenants/:tenant/marks/:kind', {
+    config: { role: 'read', tenant: 'path', takesTurn: true },
+    schema: {
+      operationId: 'getMark',
+      summary: 'Read a mark',
+      description: `A mark remembers the folder that \`changewell apply\` has applied last. The tenant need not exist. ${requirements}`,
+      tags: ['changes'],
+      params,
+      querystring,
+      response: {
+        200: Type.Object({
+          version,
+          content: Type.Union([Type.String(), Type.Null()], { description: 'Null if there is no mark.' }),
+          revision: Type.Integer({ minimum: 0, description: 'The current revision.' }),
+        }, { examples: [{ version: 0, content: null, revision: 1042 }] }),
+        ...problems,
+      },
+    },
+  }, async (request) => {
+    await raft.readBarrier()
+    const name = { tenant: nameOf(request.params.tenant), kind: request.params.kind }
+    app.access.of(request).assert('read', name.tenant)
+    return { revision: database.revision, ...await readMark(database.store, name) }
+  })
+
+  app.put('/tenants/:tenant/marks/:kind', {
+    config: { role: 'any' },
+    bodyLimit: markLimits.contentBytes + 1024,
+    schema: {
+      operationId: 'replaceMark',
+      summary: 'Replace a mark',
+      description: `Changes no data. Requires the role \`write\`, or \`propose\` for the kind \`proposed\`. ${requirements}`,
+      tags: ['changes'],
+      params,
+      querystring,
+      body: Type.Object(replacement, { additionalProperties: false, examples: [{ ifVersion: 0, parts: [] }] }),
+      response: { 200: Type.Object({ version }, { examples: [{ version: 1 }] }), ...problems },
+    },
+  }, async (request, reply) => {
+    const { params: { tenant, kind }, body } = request
+    app.access.of(request).assert(roleForMark(kind), tenant)
+    await raft.readBarrier()
+    const mark = joinParts({ tenant: nameOf(tenant), kind, ...body })
+    return await app.write(request, reply, { then: [], mark }, () => ({ version: body.ifVersion + 1 })) as { version: number }
+  })
+
+  /** @throws Problem INVALID_FIELD, CLUSTER_VERSION_TOO_LOW, TENANT_NOT_FOUND */
+  function nameOf (reference: string): string {
+    checkFault(validateReference(reference), 'tenant')
+    assertClusterVersion(database, 4)
+    return isDecimal(reference) ? database.catalog.existingTenant(reference).name : reference
+  }
+}
+
+export default fp(marks, { name: 'api/marks', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes'] })
