@@ -1,12 +1,14 @@
 import { commitUrlPattern, type CommitFields } from '../model/commit.ts'
 
-const shownDigits = 10
+export function commitName (id: string): string {
+  return `commit ${id.slice(0, 10)}`
+}
 
 /** Returns a text such as `commit 9fceb02d0a confirmed by CI on branch main`, or undefined without a commit. */
 export function commitText ({ commit, confirmedRef }: CommitFields): string | undefined {
   if (commit === undefined) return undefined
   const evidence = confirmedRef === undefined ? 'only stated by the author' : `confirmed by CI ${refText(confirmedRef)}`
-  return `commit ${commit.slice(0, shownDigits)} ${evidence}`
+  return `${commitName(commit)} ${evidence}`
 }
 
 /** Says where a job has run. The ref of an open pull request ends in `merge`, which would mislead a reader. */

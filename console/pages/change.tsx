@@ -8,7 +8,7 @@ import { timeText } from '../parts/text/format.ts'
 import { membersOf } from '../../model/json/json-text.ts'
 import { useLoaded } from '../api/load.ts'
 import { readPastChange } from '../api/past-change.ts'
-import { Approval, Bypass, originOf } from '../parts/approval.tsx'
+import { Approval, Bypass, hasOrigin } from '../parts/approval.tsx'
 import { DiffView } from '../parts/diff-view.tsx'
 import { ExpiryNote } from '../parts/expiry.tsx'
 import { Failure } from '../parts/notice.tsx'
@@ -51,7 +51,7 @@ function StoredChange ({ revision }: { revision: string }) {
           <><dt>Write</dt><dd>atomic, ends at <a href={link(['changes', String(writeEnd)])}>revision {writeEnd}</a></dd></>
         )}
         {author != null && <><dt>Author</dt><dd>{authorText(author, change)}</dd></>}
-        {originOf(change) !== null && <><dt>Origin</dt><dd><Approval change={change} hasLink /></dd></>}
+        {hasOrigin(change) && <><dt>Origin</dt><dd><Approval change={change} hasLink /></dd></>}
         {message != null && <><dt>Message</dt><dd>{message}</dd></>}
         {tags.length > 0 && <><dt>Tags</dt><dd>{tags.join(', ')}</dd></>}
       </dl>

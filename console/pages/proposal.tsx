@@ -3,6 +3,7 @@ import { authorText } from '../../presentation/author-text.ts'
 import { get, url } from '../api/call.ts'
 import { useLoaded } from '../api/load.ts'
 import { useProposal, type ProposalKind } from '../api/proposals.ts'
+import { Commit } from '../parts/commit.tsx'
 import { Moment } from '../parts/moment.tsx'
 import { Failure } from '../parts/notice.tsx'
 import { badgeOf, extentText, titleOf } from '../parts/proposal-list.tsx'
@@ -44,7 +45,7 @@ export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) 
       <p class='byline'>
         <span class={`pill ${tone}`}>{label}</span>{' '}
         <b>{authorText(author, proposal) ?? 'An anonymous caller'}</b> {needsApproval ? 'proposed' : 'staged'} {extentText(proposal)}
-        {' · '}<Moment time={createdAt} />
+        {' · '}<Moment time={createdAt} /><Commit of={proposal} hasLink />
       </p>
       <Failure error={error} />
       <Decision proposal={proposal} effects={effects} onChange={reload} />

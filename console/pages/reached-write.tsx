@@ -3,7 +3,7 @@ import { useCaller } from '../api/caller.ts'
 import { placeWithSource } from '../api/change.ts'
 import { useLoaded } from '../api/load.ts'
 import { readReached, readRoots, rootsMax } from '../api/reached.ts'
-import { Approval, Bypass, originOf } from '../parts/approval.tsx'
+import { Approval, Bypass, hasOrigin } from '../parts/approval.tsx'
 import { Difference } from '../parts/difference.tsx'
 import { Failure } from '../parts/notice.tsx'
 import { link } from '../parts/route.ts'
@@ -38,7 +38,7 @@ export function ReachedWrite ({ revision, tenant }: { revision: string, tenant: 
         <dt>Reached</dt><dd><a href={link(['changes'], { tenant: name })}>{name}</a></dd>
         <dt>Time</dt><dd>{timeText(last.timestamp)}</dd>
         {last.author != null && <><dt>Author</dt><dd>{authorText(last.author, last)}</dd></>}
-        {originOf(last) !== null && <><dt>Origin</dt><dd><Approval change={last} hasLink /></dd></>}
+        {hasOrigin(last) && <><dt>Origin</dt><dd><Approval change={last} hasLink /></dd></>}
         {messages.length > 0 && <><dt>Message</dt><dd>{messages.join(' · ')}</dd></>}
       </dl>
       <Bypass change={last} />

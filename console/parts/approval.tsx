@@ -1,5 +1,6 @@
 import { authorText, bypassText } from '../../presentation/author-text.ts'
 import type { Change } from '../api/change.ts'
+import { Commit } from './commit.tsx'
 import { Notice } from './notice.tsx'
 import { link } from './route.ts'
 
@@ -8,13 +9,17 @@ export function approverText ({ approver, approverRoot }: Pick<Change, 'approver
 }
 
 /** Returns the proposal or rollout behind a change, or null for a direct write. */
-export function originOf (change: Change): { text: string, href: string } | null {
+function originOf (change: Change): { text: string, href: string } | null {
   const { proposal, rollout, undoneProposal } = change
   if (proposal !== undefined) {
     return { text: `proposal ${proposal}, approved by ${approverText(change)}`, href: link(['proposals', String(proposal)]) }
   }
   if (undoneProposal !== undefined) return { text: `takes back #${undoneProposal}`, href: link(['proposals', String(undoneProposal)]) }
   return rollout === undefined ? null : { text: `rollout ${rollout}`, href: link(['rollouts', String(rollout)]) }
+}
+
+export function hasOrigin (change: Change): boolean {
+  return originOf(change) !== null || change.commit !== undefined
 }
 
 /** Says that a change was an emergency, or that a person has skipped its stages. Shows nothing for other changes. */
@@ -24,11 +29,12 @@ export function Bypass ({ change, isBrief = false }: { change: Change, isBrief?:
   return isBrief ? <><span class='badge delete' title={text}>{text}</span> </> : <Notice kind='warning'><b>{text}</b></Notice>
 }
 
-/** Names the proposal and the approver of a change. Shows nothing for a direct write. */
+/** Names the proposal, the approver and the commit of a change. Shows nothing for a direct write. */
 export function Approval ({ change, hasLink = false }: { change: Change, hasLink?: boolean }) {
   const origin = originOf(change)
-  if (origin === null) return null
+  const commit = <Commit of={change} hasLink={hasLink} />
+  if (origin === null) return commit
   const classes = `approval ${change.approver === undefined ? '' : 'approved'}`
-  if (hasLink) return <> <a class={classes} href={origin.href}>{origin.text}</a></>
-  return <> <span class={classes}>{origin.text}</span></>
+  if (hasLink) return <> <a class={classes} href={origin.href}>{origin.text}</a>{commit}</>
+  return <> <span class={classes}>{origin.text}</span>{commit}</>
 }

@@ -7,7 +7,7 @@ import { callExact } from '../api/exact.ts'
 import { timeText } from './text/format.ts'
 import { usePages } from '../api/load.ts'
 import type { Written } from '../api/written.ts'
-import { Approval, Bypass, originOf } from './approval.tsx'
+import { Approval, Bypass, hasOrigin } from './approval.tsx'
 import { Details } from './details.tsx'
 import { DiffView } from './diff-view.tsx'
 import { ExpiryNote } from './expiry.tsx'
@@ -50,7 +50,7 @@ export function KeyHistory ({ tenant, collection, name, mayWrite, revision: curr
         {shown.map((change, at) => (
           <Details key={change.revision} summary={<Summary change={change} />}>
             <DiffView before={items[at + 1]?.data} after={change.data} />
-            {originOf(change) !== null && <p><Approval change={change} hasLink /></p>}
+            {hasOrigin(change) && <p><Approval change={change} hasLink /></p>}
             {/* A version that its own write has replaced was never visible. */}
             {mayWrite && at > 0 && (change.writeEnd ?? 0) < items[at - 1]!.revision && reverted !== change.revision && (
               <div class='actions'><button onClick={() => setReverted(change.revision)}>Revert to this revision</button></div>

@@ -3,6 +3,7 @@ import type { ProposalSummary } from '../../presentation/responses.ts'
 import { authorText } from '../../presentation/author-text.ts'
 import { isRolling } from '../api/proposals.ts'
 import { approverText } from './approval.tsx'
+import { Commit } from './commit.tsx'
 import { Moment } from './moment.tsx'
 import { link } from './route.ts'
 import { durationText } from './text/format.ts'
@@ -59,6 +60,7 @@ function Row ({ proposal }: { proposal: ProposalSummary }) {
         <span class='muted'>
           {extentText(proposal)} · {authorText(author, proposal) ?? 'anonymous'}
           {approver !== undefined && ` · approved by ${approverText(proposal)}`}
+          <Commit of={proposal} />
         </span>
         {note !== undefined && <span class={`proposal-note ${tone}`}>{note}</span>}
       </span>

@@ -2,6 +2,7 @@ import { ApiError } from '../api/call.ts'
 import { useCaller } from '../api/caller.ts'
 import { useLoaded } from '../api/load.ts'
 import { readReachedRollouts, readRoots, type ReachedRollout } from '../api/reached.ts'
+import { Commit } from './commit.tsx'
 import { Moment } from './moment.tsx'
 import { Failure } from './notice.tsx'
 import { link } from './route.ts'
@@ -16,7 +17,7 @@ export function ReachedRolloutCard ({ rollout }: { rollout: ReachedRollout }) {
       <div class='card-head'>
         <h3><span class={`pill tone-${tones[state] ?? 'neutral'}`}>{state}</span> {message} <span class='muted'>#{id}</span></h3>
         <Moment time={updatedAt} />
-        <small class='muted'>{author ?? 'anonymous'}</small>
+        <small class='muted'>{author ?? 'anonymous'}<Commit of={rollout} hasLink /></small>
       </div>
       {keys.map(({ collection, key, from }, at) => (
         <div class='difference' key={at}>

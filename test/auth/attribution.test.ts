@@ -95,3 +95,10 @@ test('prints these fields on a terminal and as JSON, but not in a pipe', async (
   await node.put(`${keysPath}/a`, { data: 3 }, job)
   t.match(await watch.waitForOutput(/put.*\r\n/), 'by corp:web (started by zoë "z")')
 })
+
+test('prints the link of a commit below its row on a terminal', async (t) => {
+  const commit = { id: 'a'.repeat(40), url: 'https://git.example.com/commit/a' }
+  await node.post('/imports', { changes: [{ tenant: 'acme', collection: 'settings', key: 'c', data: 1 }], commit }, admin)
+  const { stdout } = await onTerminal('history acme/settings c').ended
+  t.match(stdout, /\(commit a{10} only stated by the author\) +1\r\n {4}https:\/\/git.example.com\/commit\/a\r\n/)
+})

@@ -1,5 +1,6 @@
 import type { Review } from '../../../model/access.ts'
 import { authorText, bypassText } from '../../../presentation/author-text.ts'
+import { commitText } from '../../../presentation/commit-text.ts'
 
 /** A change does not say which kind of record it takes back. */
 export type UndoneKind = 'proposal' | 'rollout' | 'proposal or rollout'
@@ -12,7 +13,7 @@ export function reviewText (review: Review, undone: UndoneKind = 'proposal'): st
     ...person === undefined ? [] : [`proposal ${proposal} approved by ${person}`],
     ...rollout === undefined ? [] : [`rollout ${rollout}`],
     ...undoneProposal === undefined ? [] : [`undoes ${undone} ${undoneProposal}`],
-    ...[bypassText(review) ?? []].flat(),
+    ...[bypassText(review) ?? [], commitText(review) ?? []].flat(),
   ]
   return parts.length === 0 ? undefined : parts.join(', ')
 }

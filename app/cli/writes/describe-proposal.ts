@@ -2,6 +2,7 @@
 import { count, shortList } from '../../../lib/amounts.ts'
 import type { ProposalDetails, ProposalEffects, ProposalSummary } from '../../../presentation/responses.ts'
 import { authorText } from '../../../presentation/author-text.ts'
+import { commitText, withCommitLink } from '../../../presentation/commit-text.ts'
 import { effectiveLines, reviewWarnings } from '../../../presentation/review.ts'
 import { withinWholeWrite } from '../../../presentation/whole-write.ts'
 import { escapeInvisible, escapeLine } from '../../../lib/escape-controls.ts'
@@ -72,6 +73,7 @@ function factsOf (proposal: Proposal): Row[] {
     ['erased', proposal.erasedAt && `${timeText(proposal.erasedAt)} by ${proposal.erasedBy ?? 'an anonymous caller'}`],
     ['author', authorText(author, proposal)],
     ['approver', approver],
+    ['commit', withCommitLink(commitText(proposal), proposal)?.replace('commit ', '')],
     ['message', message],
     ['created', timeText(createdAt)],
     ['expires', expiresAt && timeText(expiresAt)],

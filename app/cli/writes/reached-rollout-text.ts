@@ -3,6 +3,7 @@ import { shortList } from '../../../lib/amounts.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { shellWord } from '../../../lib/shell-word.ts'
 import { isRolling } from '../../../model/proposal-record.ts'
+import { commitText, withCommitLink } from '../../../presentation/commit-text.ts'
 import { nameOf } from '../api/item.ts'
 import type { ReachedRollout } from '../api/tenant-rollouts.ts'
 import { styled } from '../terminal/guard.ts'
@@ -13,6 +14,7 @@ export function describeReachedRollout (rollout: ReachedRollout, tenant: string)
   const head = [`rollout ${id}`, timeText(updatedAt), author, state].filter((part) => part !== undefined).join('  ')
   const lines = [
     ...message === undefined ? [] : [`"${message}"`],
+    ...rollout.commit === undefined ? [] : [withCommitLink(commitText(rollout)!, rollout)],
     ...keyLines(rollout, tenant),
     ...isRolling(rollout) ? waysOut(rollout, tenant) : [],
     ...state === 'aborted' ? ['The trial has ended, and its values were taken back.'] : [],

@@ -30,7 +30,7 @@ export function KeyRow ({ tenant, collection, value, onEdit }: Props) {
           <Source tenant={tenant} value={value} />
         </div>
       </td>
-      <td><Moment time={value.timestamp} /> <KeyAuthor tenant={tenant} collection={collection} value={value} /></td>
+      <td><Moment time={value.timestamp} /> <KeyAuthor tenant={tenant} collection={collection} value={value} isBrief /></td>
     </tr>
   )
 }

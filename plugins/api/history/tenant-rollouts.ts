@@ -1,10 +1,11 @@
 import type { FastifyInstance } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../../lib/schema-type.ts'
+import { commitOf } from '../../../model/commit.ts'
 import { isDecimal } from '../../../model/names.ts'
 import { approvalOf, isRolling, proposalStates, type ProposalRecord } from '../../../model/proposal-record.ts'
 import { readProposalContent } from '../../../storage/read/proposals.ts'
-import { consistency, problems, tenantParams } from '../../http/route-schemas.ts'
+import { commit, consistency, problems, tenantParams } from '../../http/route-schemas.ts'
 import { periodOf, periodQuery } from './period.ts'
 import { reachedKeys, type ReachedKey } from './reached-keys.ts'
 
@@ -29,6 +30,7 @@ export const tenantRollouts = Type.Object({
     needsApproval: Type.Boolean({ description: 'True if it has started as a proposal.' }),
     author: Type.Optional(Type.String({ description: 'Identity of the author.' })),
     message: Type.Optional(Type.String({ description: 'The message of the author.' })),
+    ...commit,
     startedAt: Type.String({ format: 'date-time', description: 'Time of the start.' }),
     updatedAt: Type.String({ format: 'date-time', description: 'Time of the last event.' }),
     keys: Type.Array(Type.Object({
@@ -129,6 +131,7 @@ function render (record: ProposalRecord, keys: ReachedKey[]) {
     needsApproval,
     ...identity !== undefined && { author: identity },
     ...message !== undefined && { message },
+    ...commitOf(record),
     startedAt: new Date(startOf(record)!.timestamp).toISOString(),
     updatedAt: new Date(events.at(-1)!.timestamp).toISOString(),
     keys: keys.slice(0, keysMax),

@@ -3,6 +3,7 @@ import { buffer } from 'node:stream/consumers'
 import { countText, numberText } from '../../../../lib/amounts.ts'
 import type { Tenant } from '../../../../presentation/responses.ts'
 import { authorText } from '../../../../presentation/author-text.ts'
+import { isPushed, refText, withCommitLink } from '../../../../presentation/commit-text.ts'
 import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { callOnce, nullIfRefused, openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
@@ -15,7 +16,7 @@ import { withNote } from '../../terminal/expiry.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { table } from '../../terminal/table.ts'
 import { timeText } from '../../terminal/time.ts'
-import { changeLine, inheritanceNote } from '../../writes/change-line.ts'
+import { exactChangeLine, inheritanceNote } from '../../writes/change-line.ts'
 import { parseWithChanges } from '../../writes/listed-changes.ts'
 
 export interface PeriodOptions {
@@ -25,9 +26,11 @@ export interface PeriodOptions {
   json?: true
 }
 
-type Approval = 'approved' | 'none' | 'automatic' | 'unknown'
+type Approval = 'approved' | 'commit' | 'none' | 'automatic' | 'unknown'
 
 type Change = HistoryChange & { approval: Approval }
+
+const totalTexts: Partial<Record<string, string>> = { commit: 'from a confirmed commit', none: 'without approval' }
 
 /**
  * Prints all changes to a tenant in a period, newest first, and marks those without approval.
@@ -35,10 +38,11 @@ type Change = HistoryChange & { approval: Approval }
  * @throws ExplainedError after the list, if it can be incomplete
  */
 export async function auditChanges (tenant: string, options: PeriodOptions): Promise<void> {
-  const counts: Record<Approval, number> = { approved: 0, none: 0, automatic: 0, unknown: 0 }
+  const counts: Record<Approval, number> = { approved: 0, commit: 0, none: 0, automatic: 0, unknown: 0 }
   const doubts = new Set<string>()
   let total = 0
   const bypassed = { emergency: 0, skipped: 0 }
+  const commits = new Map<string | undefined, number>()
   const send = await openStreamCall(options.url)
   const records = new ReviewRecords(send)
   for await (const page of readPages(send, tenant, options)) {
@@ -47,10 +51,11 @@ export async function auditChanges (tenant: string, options: PeriodOptions): Pro
     if (options.json) stdout.write(changes.map((change) => `${toJsonText(change)}\n`).join(''))
     else await printChanges(changes, records, total === 0)
     total += changes.length
-    for (const { approval, emergency, skippedBy } of changes) {
+    for (const { approval, emergency, skippedBy, commit, confirmedRef } of changes) {
       counts[approval]++
       if (emergency !== undefined) bypassed.emergency++
       if (skippedBy !== undefined) bypassed.skipped++
+      if (commit !== undefined) commits.set(confirmedRef, (commits.get(confirmedRef) ?? 0) + 1)
     }
     const cut = 'The history no longer has the start of the period. Set a later --since, or restore a backup.'
     for (const sentence of describeMissing(page, cut)) doubts.add(sentence)
@@ -62,10 +67,14 @@ export async function auditChanges (tenant: string, options: PeriodOptions): Pro
   if (counts.unknown > 0) doubts.add('Inherited changes have no visible author. Audit their tenant, which needs the role read on it.')
   const totals = Object.entries(counts)
     .filter(([approval, number]) => number > 0 || approval === 'none')
-    .map(([approval, number]) => `${numberText(number)} ${approval === 'none' ? 'without approval' : approval}`)
+    .map(([approval, number]) => `${numberText(number)} ${totalTexts[approval] ?? approval}`)
   stderr.write(`${countText(total, 'change')}: ${totals.join(', ')}.\n`)
   if (bypassed.emergency > 0) stderr.write(`${countText(bypassed.emergency, 'change')} in an emergency.\n`)
   if (bypassed.skipped > 0) stderr.write(`${countText(bypassed.skipped, 'change')} with skipped stages.\n`)
+  for (const [ref, number] of commits) {
+    const evidence = ref === undefined ? 'only the author states' : `CI confirms ${escapeLine(refText(ref))}`
+    stderr.write(`${countText(number, 'change')} with a commit that ${evidence}.\n`)
+  }
   if (doubts.size > 0) throw new ExplainedError(`this list is incomplete. ${[...doubts].join(' ')}`)
 }
 
@@ -94,9 +103,11 @@ function explainOldNode (error: unknown): never {
   throw new ExplainedError('the node runs a release without approvals. Upgrade it, or run: changewell history')
 }
 
-function approvalOf ({ approver, expired, from, author }: HistoryChange): Approval {
+function approvalOf (change: HistoryChange): Approval {
+  const { approver, expired, from, author } = change
   if (approver !== undefined) return 'approved'
   if (expired === true) return 'automatic'
+  if (isPushed(change)) return 'commit'
   // Release 0.3.0 names the people only to the readers of the ancestor.
   return from !== undefined && author === undefined ? 'unknown' : 'none'
 }
@@ -122,10 +133,12 @@ function blockOf (row: string[]): string {
 
 function rowOf (change: Change, review: string | undefined): string[] {
   const { revision, timestamp, author, approval, message = '' } = change
-  const marks = { approved: review!, none: withNote('NOT APPROVED', review), automatic: 'automatic', unknown: withNote('UNKNOWN', review) }
+  const marks = {
+    approved: review!, commit: review!, none: withNote('NOT APPROVED', review), automatic: 'automatic', unknown: withNote('UNKNOWN', review),
+  }
   const person = authorText(author, change) ?? '-'
   // Programs read the text that release 0.3.0 printed for a deletion, so the inherited value follows it.
   const { inherited, ...own } = change
-  const line = withNote(changeLine(own), inheritanceNote(change))
-  return [String(revision), timeText(timestamp), person, marks[approval], message, line]
+  const line = withNote(exactChangeLine(own), inheritanceNote(change))
+  return [String(revision), timeText(timestamp), person, withCommitLink(marks[approval], change), message, line]
 }

@@ -2,6 +2,7 @@ import { stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import type { Caller, Change, KeyHistory } from '../../../../presentation/responses.ts'
+import { commitLink, withCommitLink } from '../../../../presentation/commit-text.ts'
 import type { RawJson } from '../../../../model/json/raw-json.ts'
 import { patternCovers } from '../../../../model/tenant-pattern.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
@@ -90,7 +91,13 @@ async function printKeyHistory (target: Target, key: string, options: Options): 
   }
   const records = new ReviewRecords(send)
   const messages: string[] = []
-  for (const change of listed) messages.push(messageOf(change, await records.describe(change)))
+  for (const [index, change] of listed.entries()) {
+    const message = messageOf(change, await records.describe(change))
+    const link = commitLink(change)
+    // In a table, a link would leave no room for the change.
+    messages.push(stdout.isTTY ? message : withCommitLink(message, change))
+    if (link !== undefined) described[index]!.details = `    ${link}\n${described[index]!.details ?? ''}`
+  }
   const rows = listed.map((change, index) => (
     [String(change.revision), timeText(change.timestamp), shownAuthor(change.author, change) ?? '', messages[index]!,
       withNote(described[index]!.cell, noteOf(change, changes[index + 1]))]))

@@ -1,6 +1,7 @@
 import { stderr, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import type { Caller, RolloutDetails } from '../../../../presentation/responses.ts'
+import { commitLink } from '../../../../presentation/commit-text.ts'
 import { decodeCollectionUpdate } from '../../../../model/collection-update.ts'
 import { jsonWith } from '../../../../model/json/raw-json.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
@@ -184,7 +185,9 @@ function describe (changes: Change[], notes: Array<string | undefined>): string 
     .filter((part) => part !== undefined).join('  ')
   const messages = new Set(changes.flatMap(({ message }) => message === undefined ? [] : [`"${inLine(message)}"\n`]))
   const listed = appliesRollout(changes) ? changes.filter(({ lease }) => lease === undefined) : changes
-  return `${styled('bold', inLine(head))}\n${[...messages, ...listed.map(describeWithSource)].join('')}`
+  const link = commitLink(signed)
+  const links = link === undefined ? [] : [`${link}\n`]
+  return `${styled('bold', inLine(head))}\n${[...messages, ...links, ...listed.map(describeWithSource)].join('')}`
 }
 
 /** A pause changes no data, so only the record has its reason. The record can be hidden, deleted or unavailable. */

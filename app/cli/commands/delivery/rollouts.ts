@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 import { count } from '../../../../lib/amounts.ts'
 import type { ProposalSummary, RolloutDetails, RolloutPage } from '../../../../presentation/responses.ts'
 import { authorText } from '../../../../presentation/author-text.ts'
+import { commitText, withCommitLink } from '../../../../presentation/commit-text.ts'
 import { isInWaves } from '../../../../presentation/rollout-progress.ts'
 import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { isRolling } from '../../../../model/proposal-record.ts'
@@ -129,6 +130,7 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
     'not staged': unstaged === 0 ? undefined : `${count(unstaged, 'change')}, only in the last write`,
     author: authorText(author, rollout),
     approver,
+    commit: withCommitLink(commitText(rollout), rollout)?.replace('commit ', ''),
     message,
   }
   const factRows = Object.entries(facts).flatMap(([name, text]) => (

@@ -1,5 +1,7 @@
 import { shortList } from '../../../../../lib/amounts.ts'
+import { commitOf } from '../../../../../model/commit.ts'
 import { authorText } from '../../../../../presentation/author-text.ts'
+import { commitText, withCommitLink } from '../../../../../presentation/commit-text.ts'
 import type { LineChange } from '../../../writes/change-line.ts'
 import type { ProposalEvent } from './event-reader.ts'
 import { changesMax, type Notice } from './notice.ts'
@@ -31,12 +33,18 @@ export function eventNotice (event: ProposalEvent, changes: LineChange[]): Notic
     identity && `by ${authorText(identity, event)}`,
     `for ${shortList(tenants)}`,
   ]
-  const lines = [words.filter((word) => word !== undefined).join(' '), message && `"${message}"`, reason && `Reason: ${reason}`]
+  const lines = [
+    words.filter((word) => word !== undefined).join(' '),
+    message && `"${message}"`,
+    withCommitLink(commitText(event.proposal), event.proposal),
+    reason && `Reason: ${reason}`,
+  ]
   const review = {
     ...needsApproval && { proposal: id },
     // The proposal has its current state, which can be later than the event.
     ...type !== 'proposed' && { approver, approverRoot },
     ...stages !== undefined && { rollout: id },
+    ...commitOf(event.proposal),
   }
   return {
     type,

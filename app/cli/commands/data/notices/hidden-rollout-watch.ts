@@ -1,5 +1,7 @@
 import { escapeLine } from '../../../../../lib/escape-controls.ts'
+import { commitOf } from '../../../../../model/commit.ts'
 import { isRolling } from '../../../../../model/proposal-record.ts'
+import { commitText, withCommitLink } from '../../../../../presentation/commit-text.ts'
 import type { Caller, Tenant } from '../../../../../presentation/responses.ts'
 import { nullIfRefused } from '../../../api/call.ts'
 import { tenantPath } from '../../../api/paths.ts'
@@ -91,9 +93,10 @@ function noticeOf (type: 'started' | 'paused' | 'aborted', rollout: ReachedRollo
     type,
     id: `${type}-${id}-${timestamp}`,
     timestamp,
-    lines: [head, ...message === undefined ? [] : [`"${message}"`], ...isStart ? [] : [reason]],
+    lines: [head, message && `"${message}"`, withCommitLink(commitText(rollout), rollout), isStart ? undefined : reason]
+      .filter((line) => line !== undefined),
     page: `rollouts/${id}`,
-    fields: { tenants: [tenant], author, rollout: id, message },
+    fields: { tenants: [tenant], author, rollout: id, ...commitOf(rollout), message },
     changes: [],
     changeCount: 0,
     changeLines: keyLines(isStart ? { ...rollout, state: 'running' } : rollout, tenant).map(escapeLine),

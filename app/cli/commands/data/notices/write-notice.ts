@@ -1,6 +1,7 @@
 import { countText } from '../../../../../lib/amounts.ts'
 import type { Change, Key, TenantHistory } from '../../../../../presentation/responses.ts'
 import { authorText } from '../../../../../presentation/author-text.ts'
+import { commitLink } from '../../../../../presentation/commit-text.ts'
 import { parseEnvelope } from '../../../../../model/json/envelope.ts'
 import type { RawJson } from '../../../../../model/json/raw-json.ts'
 import { reviewOf } from '../../../../../model/proposal-record.ts'
@@ -70,7 +71,7 @@ async function noticeOf (watched: Watched, write: FeedWrite, past: Map<number, P
     type: 'write',
     id: `write-${revision}`,
     timestamp,
-    lines: [withNote(head, promotedFrom && describePromotion(promotedFrom)), ...message ? [`"${message}"`] : []],
+    lines: [withNote(head, promotedFrom && describePromotion(promotedFrom)), ...message ? [`"${message}"`] : [], commitLink(signed) ?? []].flat(),
     page: `changes/${signed.revision}`,
     fields: { revision, tenants: [tenant], author, root, actor, ...reviewOf(signed), message },
     changes,
