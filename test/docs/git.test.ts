@@ -18,7 +18,6 @@ test('the workflow plans a pull request, applies a merge and finds drift', async
   const [{ node }, github] = await Promise.all([startJwtNode(t), startIssuer(t)])
   const cwd = tempDir(t)
   const functions = `changewell () { "${process.execPath}" "${program()}" "$@"; }
-    git () { echo 'Add staging'; }
     gh () { cat "$5"; }`
   const shell = (script: string, token: string): Promise<CommandResult> => (
     start(t, [`${functions}\n${script}`], { CHANGEWELL_URL: node.url, CHANGEWELL_TOKEN: token }, { program: ['sh', '-ec'], cwd }).ended)
@@ -35,12 +34,14 @@ test('the workflow plans a pull request, applies a merge and finds drift', async
     'settings.yaml': 'a: 2',
     'staging/settings.yaml': 'b: 3',
   })
+  const commit = (await shell(`git init -q; git add config; git -c user.name=Ann -c user.email=ann@example.com commit -qm 'Add staging'
+    git rev-parse HEAD`, '')).stdout.trim()
   matches(t, await job('pull_request', 'pull_request'), {
     code: 0, stdout: /~ acme\/settings\/a\n {4}1 → 2\n.*reaches 1 tenant: acme\/staging\n.*Not checked, .*hooks/s,
   })
   matches(t, await job('push', 'pull_request'), { code: 1, stderr: /write/ })
   matches(t, await job('push'), { code: 0, stdout: /Applied 6 changes/, stderr: /No live consumer/ })
-  matches(t, (await node.get('/changes?since=3', admin)).body.changes.at(-1), { message: 'Add staging', author: /^github:repo:acme/ })
+  matches(t, (await node.get('/changes?since=3', admin)).body.changes.at(-1), { message: 'Add staging', commit, author: /^github:repo:acme/ })
   matches(t, await job('schedule'), { code: 0 })
   await node.put(`${keysPath}/c`, { data: 1 }, admin)
   matches(t, await job('schedule'), { code: 1, stdout: /acme\/settings\/c/ })

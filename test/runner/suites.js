@@ -35,14 +35,14 @@ const ecosystem = {
   'test/consul': ['differential', 'programs'],
   'test/delivery': ['demo', 'examples', 'run-terminal'],
   'test/discovery': ['documented-provider'],
-  'test/docs': ['event-source', 'examples', 'identity-providers', 'openapi', 'schemathesis', 'single-sign-on'],
+  'test/docs': ['event-source', 'examples', 'git', 'identity-providers', 'openapi', 'schemathesis', 'single-sign-on'],
   'test/flags': ['providers'],
   'test/rollouts': ['apply', 'chat', 'prometheus'],
   'test/rollouts/weather': ['matrix'],
   'test/sealed': ['recipes', 'terminal'],
   'test/tls': ['curl-and-openssl'],
   'test/transfer': ['incomplete-sources', 'other-readers', 'small-heap'],
-  'test/tree': ['other-readers'],
+  'test/tree': ['git', 'helm', 'other-readers'],
   'test/uploads': ['clients'],
 }
 
@@ -68,7 +68,7 @@ const dependent = {
   'test/support': ['requirements'],
   'test/tls': ['faults'],
   'test/transfer': ['atomic'],
-  'test/tree': ['export'],
+  'test/tree': ['export', 'git-model'],
   'test/upgrade': ['previous-release'],
 }
 

@@ -8,13 +8,22 @@ import { describeReach, type Reach } from '../api/reach.ts'
 import { describeDifference, type Difference } from '../terminal/difference.ts'
 import { hideSecrets } from '../terminal/hide-secrets.ts'
 import { startOf, valueChanges } from '../terminal/value-differences.ts'
-import { isRemoval, type Plan, type PlannedChange } from './plan.ts'
+import { isRemoval, type HeldChange, type Plan, type PlannedChange } from './plan.ts'
 
 /** A plan with the result of the check of its sealed values and secrets. */
 export type CheckedPlan = Plan & { warnings: Finding[] }
 
 /** GitHub accepts 65,536 characters in a comment. */
 const markdownLengthMax = 60_000
+
+const listedHeldMax = 20
+
+const heldTitles = {
+  unseen: 'Kept, because only the cluster has changed it',
+  'taken-back': 'Left out, because it was taken back',
+  proposed: 'Left out, because it waits for its approval',
+  conflict: 'Changed on both sides',
+}
 
 const signs = { added: '+', changed: '~', removed: '-' }
 
@@ -47,8 +56,11 @@ export function planJson (plan: CheckedPlan, reach: Reach, fields: object): stri
   const textOf = ({ before, ifRevision, ifSchemas, ...change }: PlannedChange): string => (
     jsonWith(renderChange(change), { before }))
   const listOf = (list: PlannedChange[]): string => `[${list.map(textOf).join()}]`
+  const heldTexts = reportedHeld(plan.held).map(({ change, reason, commit, write }) => (
+    jsonWith({ reason, commit, write }, { change: textOf(change) })))
+  const held = heldTexts.length === 0 ? undefined : `[${heldTexts.join()}]`
   const head = { ...fields, plan: id, unchanged, skipped, reach: reach.keys, reachOmitted: reach.omitted, warnings }
-  return `${jsonWith(head, { changes: listOf(changes), kept: listOf(kept), blocked: listOf(blocked) })}\n`
+  return `${jsonWith(head, { changes: listOf(changes), kept: listOf(kept), blocked: listOf(blocked), held })}\n`
 }
 
 function summaryOf ({ changes, unchanged }: Plan): string {
@@ -86,13 +98,37 @@ function warningsOf ({ warnings }: CheckedPlan): string[] {
   return findingSentences(warnings).map((sentence) => `Warning: ${sentence}`)
 }
 
-function notesOf ({ kept, blocked, skipped }: Plan): string[] {
+/** A collection that only the cluster has is no news: a temporary value leaves one behind, and its keys are listed. */
+export function reportedHeld (held: HeldChange[]): HeldChange[] {
+  return held.filter(({ change, reason }) => change.type !== 'collection-delete' || reason !== 'unseen')
+}
+
+export function listedHeld (held: HeldChange[]): HeldChange[] {
+  const isConflict = ({ reason }: HeldChange): number => Number(reason === 'conflict')
+  return reportedHeld(held).sort((a, b) => isConflict(b) - isConflict(a)).slice(0, listedHeldMax)
+}
+
+export function heldLines (held: HeldChange[]): string[] {
+  const lines = listedHeld(held).map(({ change, reason, commit, write }) => {
+    const origin = commit === undefined || reason === 'unseen' || reason === 'conflict' ? '' : ` of commit ${commit}`
+    const author = write?.author === undefined ? '' : ` by ${write.author}`
+    const cause = write === undefined ? '' : ` (revision ${write.revision}${author} at ${write.timestamp})`
+    return `${heldTitles[reason]}: ${subjectOf(change)}${origin}${cause}`
+  })
+  const rest = reportedHeld(held).length - lines.length
+  return rest === 0 ? lines : [...lines, `The same applies to ${count(rest, 'other change')}.`]
+}
+
+function notesOf ({ kept, blocked, skipped, held }: Plan): string[] {
   const lists = {
     'Only in the cluster, and kept without --delete': kept.map(subjectOf),
     'Different from the folder, but blocked by a temporary value': blocked.map(subjectOf),
     'Left alone, because they expire or have a lease': skipped.map(({ tenant, collection, key }) => nameOf(tenant, collection, key)),
   }
-  return Object.entries(lists).filter(([, names]) => names.length > 0).map(([title, names]) => `${title}: ${shortList(names)}`)
+  const notes = Object.entries(lists).filter(([, names]) => names.length > 0).map(([title, names]) => `${title}: ${shortList(names)}`)
+  const isDrift = reportedHeld(held).some(({ reason }) => reason !== 'proposed')
+  const advice = 'To update the folder, run changewell export --tree. To update the cluster, add --overwrite with the name.'
+  return [...heldLines(held), ...isDrift ? [advice] : [], ...notes]
 }
 
 function firstLines (lines: string[], lengthMax: number): string[] {

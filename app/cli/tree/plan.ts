@@ -12,6 +12,18 @@ export interface PlannedChange extends Change {
   before?: Buffer | undefined
 }
 
+/** A change that would take back what the folder has not seen. */
+export interface HeldChange {
+  change: PlannedChange
+  /** With `taken-back`, the cluster has the state from before the folder. With `conflict`, both have changed. */
+  reason: 'unseen' | 'taken-back' | 'proposed' | 'conflict'
+  /** The short id of the commit that has last written the item, and the revision before that write. */
+  commit?: string | undefined
+  previousRevision?: number | undefined
+  /** The later write of the key. */
+  write?: { revision: number, timestamp: string, author: string | undefined }
+}
+
 export interface Plan {
   /** Identifies the changes and the data that they replace. */
   id: string
@@ -19,6 +31,7 @@ export interface Plan {
   changes: PlannedChange[]
   /** The deletions that the plan leaves out. */
   kept: PlannedChange[]
+  held: HeldChange[]
   /** Keys of the folder that have a value with a lease or an expiry in the cluster. */
   skipped: Array<{ tenant: string, collection: string, key: string }>
   /** Deletions and puts that must wait: the permanent value differs from the folder, but a temporary one hides it. */
@@ -29,16 +42,23 @@ export interface Plan {
   common: number
 }
 
-type Findings = Omit<Plan, 'id'>
+interface PlanOptions {
+  deletes: boolean
+  /** Missing ancestors of the top tenant, the highest first. */
+  parents: string[]
+  /** Selects the changes that the plan leaves out. */
+  hold?: ((changes: PlannedChange[]) => HeldChange[]) | undefined
+}
+
+type Findings = Omit<Plan, 'id' | 'held'>
 type Place = { tenant: string, collection: string }
 
 /**
  * Returns the changes that make the cluster equal to a folder. Sends nothing.
  *
- * @param options.parents missing ancestors of the top tenant, the highest first
  * @throws ExplainedError if a tenant is a ring on only one side
  */
-export function planChanges (wanted: Tree, current: Tree, options: { deletes: boolean, parents: string[] }): Plan {
+export function planChanges (wanted: Tree, current: Tree, options: PlanOptions): Plan {
   assertSameRings(wanted, current)
   const found: Findings = { changes: [], kept: [], skipped: [], blocked: [], unchanged: 0, common: 0 }
   for (const tenant of options.parents) found.changes.push({ type: 'tenant-create', tenant })
@@ -54,10 +74,14 @@ export function planChanges (wanted: Tree, current: Tree, options: { deletes: bo
   }
   const deletions = [...deletionsOf(wanted, current)]
   const hidden = [...hiddenDeletionsOf(wanted, current)]
-  const changes = (options.deletes ? found.changes.concat(deletions) : found.changes).toSorted(bySharing)
+  const possible = options.deletes ? found.changes.concat(deletions) : found.changes
+  const waiting = options.deletes ? found.blocked.concat(hidden) : found.blocked
+  const held = options.hold?.(possible.concat(waiting)) ?? []
+  const omitted = new Set(held.map(({ change }) => change))
+  const changes = possible.filter((change) => !omitted.has(change)).sort(bySharing)
   addSchemaConditions(changes, current)
-  const blocked = options.deletes ? found.blocked.concat(hidden) : found.blocked
-  return { ...found, id: idOf(changes), changes, blocked, kept: options.deletes ? [] : deletions.concat(hidden) }
+  const blocked = waiting.filter((change) => !omitted.has(change))
+  return { ...found, id: idOf(changes), changes, held, blocked, kept: options.deletes ? [] : deletions.concat(hidden) }
 }
 
 function assertSameRings (wanted: Tree, current: Tree): void {

@@ -1,7 +1,9 @@
 import type { Import, Submitted } from '../../../presentation/responses.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
+import type { StatedCommit } from '../../../model/commit.ts'
 import { jsonWith } from '../../../model/json/raw-json.ts'
+import { splitContent, type MarkChange } from '../../../model/mark.ts'
 import { describeViolation, type Violation, type Violations } from '../../../model/schema-violation.ts'
 import { RejectedError, type StreamCall } from '../api/call.ts'
 import { explainMissingRings, explainOldNode } from '../api/old-node.ts'
@@ -18,6 +20,8 @@ interface SendOptions extends SubmitOptions {
   folder: Sources
   dryRun: boolean
   message?: string | undefined
+  commit?: StatedCommit | undefined
+  mark?: MarkChange | undefined
 }
 
 /** Thrown if the node rejects a plan for a reason that another client can have caused since the comparison. */
@@ -29,7 +33,7 @@ export class OutdatedPlanError extends ExplainedError {
 const violationRequestsMax = 20
 
 /** The caller handles these rejections. */
-const passedCodes = ['STAGES_REQUIRED', 'TENANT_FROZEN', 'ROLLOUT_CONFLICT']
+const passedCodes = ['STAGES_REQUIRED', 'TENANT_FROZEN', 'ROLLOUT_CONFLICT', 'MARK_CHANGED', 'MARK_LIMIT_REACHED']
 
 const earlierTypes = ['put', 'delete', 'tenant-create', 'collection-create']
 
@@ -44,6 +48,8 @@ export async function sendPlan (
   try {
     return await post(send, changes, options)
   } catch (error) {
+    // Without `--git`, a caller that may write only a part of the tenant needs no mark.
+    if (options.mark?.kind === 'folder' && isAboutMark(error)) return await sendPlan(send, changes, { ...options, mark: undefined })
     if (!(error instanceof RejectedError) || passedCodes.includes(error.code!)) throw error
     if (error.code !== 'SCHEMA_VIOLATED') {
       const explained = await explain(error, changes, options)
@@ -54,9 +60,15 @@ export async function sendPlan (
   }
 }
 
+function isAboutMark (error: unknown): boolean {
+  if (!(error instanceof RejectedError)) return false
+  const { status, code, pointer, field } = error.problem
+  return status === 413 || code === 'MARK_LIMIT_REACHED' || (field ?? pointer ?? '').startsWith('/mark')
+}
+
 async function post (send: StreamCall, changes: PlannedChange[], options: SendOptions): Promise<Import | Submitted> {
-  const { dryRun, message } = options
-  const content = jsonWith({ message, dryRun }, { changes: `[${changes.map(requestText).join()}]` })
+  const { dryRun, message, commit, mark } = options
+  const content = jsonWith({ message, dryRun, commit, mark: mark && splitContent(mark) }, { changes: `[${changes.map(requestText).join()}]` })
   const text = await postWrite(send, '/imports', content, options)
     .catch(explainOldNode('atomic imports')).catch(explainMissingRings)
   return JSON.parse(text.toString()) as Import | Submitted
@@ -78,7 +90,7 @@ async function allViolations (
     const deletions = [...listed].filter(([id]) => !added.has(id))
       .map(([, { tenant, collection, key }]): PlannedChange => ({ type: 'delete', tenant, collection, key }))
     rest = [...deletions, ...rest.filter((change) => !listed.has(idOf(change)))]
-    const error = await post(send, rest, { ...options, dryRun: true }).catch((error: unknown) => error)
+    const error = await post(send, rest, { ...options, mark: undefined, dryRun: true }).catch((error: unknown) => error)
     if (!(error instanceof RejectedError) || error.code !== 'SCHEMA_VIOLATED') break
     last = error.problem as Violations
     violations.push(...last.violations)

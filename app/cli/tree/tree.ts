@@ -7,6 +7,14 @@ import { readPlace, type Moment } from '../api/place.ts'
 export class Tree extends Map<string, Collections> {
   /** The names of the tenants that are rings. */
   readonly rings = new Set<string>()
+
+  /** Returns a collection. Adds it and its tenant if they are missing. */
+  add (tenant: string, name: string): Collection {
+    const collections = this.get(tenant) ?? new Map<string, Collection>()
+    const collection = collections.get(name) ?? emptyCollection()
+    this.set(tenant, collections.set(name, collection))
+    return collection
+  }
 }
 
 export type Collections = Map<string, Collection>
@@ -49,9 +57,9 @@ const strings = stringOr(/(?!)/)
 /** Compares JSON texts. Only the escapes in strings may differ, because other formats cannot keep them. */
 export function isSameJson (a: Buffer, b: Buffer): boolean {
   if (a.equals(b)) return true
-  return (a.includes('\\') || b.includes('\\')) && normalized(a) === normalized(b)
+  return (a.includes('\\') || b.includes('\\')) && normalizedJson(a) === normalizedJson(b)
 }
 
-function normalized (json: Buffer): string {
+export function normalizedJson (json: Buffer): string {
   return json.toString().replace(strings, (text) => JSON.stringify(JSON.parse(text)))
 }

@@ -13,31 +13,30 @@ import { printFindings } from '../../sealing/check-values.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { isTemporary } from '../../terminal/expiry.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
-import { planJson, planMarkdown, planText, subjectOf } from '../../tree/describe-plan.ts'
+import { shortId } from '../../tree/commit-order.ts'
+import { subjectOf } from '../../tree/describe-plan.ts'
+import { keyOf } from '../../tree/items.ts'
+import { assertInEffect } from './held.ts'
 import {
-  abortContradicting, assertNotOvertaken, covers, describePending, isContradicting, overlaps,
+  abortContradicting, covers, describePending, isContradicting, overlaps, overtakenError,
 } from './other-writers.ts'
-import { keyOf, type Pending } from './pending.ts'
+import type { Pending } from './pending.ts'
 import { isRemoval } from '../../tree/plan.ts'
 import { prepare, prepareAgain, type Prepared, type PrepareOptions } from './prepare.ts'
-import { reachOf } from '../../tree/reach.ts'
-import { OutdatedPlanError, sendPlan } from '../../tree/send-plan.ts'
-import { undoHint } from '../../writes/listed-changes.ts'
+import { differs, linesOf, outcomeOf, report, textOf, type ReportOptions } from './report.ts'
+import { announce, record, sendPrepared } from './send-prepared.ts'
+import { OutdatedPlanError } from '../../tree/send-plan.ts'
 import type { ListedValue } from '../../writes/other-values.ts'
 import { NotAppliedError, waitForRollout } from '../../writes/wait-for-rollout.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { isSubmitted, type SubmitOptions } from '../../api/post-write.ts'
-import { printStaging, stagingLines } from '../../terminal/staging.ts'
+import { printStaging } from '../../terminal/staging.ts'
 import { addSubmitOptions, finishSubmission, outputOf } from '../../writes/submission.ts'
 import { withRollout } from '../../api/with-rollout.ts'
 
-interface Options extends WaitOptions, SubmitOptions, PrepareOptions {
-  check?: true
-  dryRun?: true
+interface Options extends WaitOptions, SubmitOptions, PrepareOptions, ReportOptions {
   yes?: true
   message?: string
-  format: 'text' | 'markdown'
-  json?: true
 }
 
 /** The state of a command that writes. */
@@ -65,6 +64,10 @@ export default function apply (command: Command): void {
     .option('-n, --dry-run', 'Print the changes and their plan, and check that the cluster would accept them')
     .option('--plan <plan>', 'Make exactly the changes of an earlier dry run, or fail. Does not ask for confirmation.')
     .option('--delete', 'Also delete the tenants, collections, keys, schemas and sharing that only the cluster has')
+    .option('--git', 'Record the commit of the folder, and write only what Git has changed since the last one. ' +
+      'Keeps other changes, such as an undo. Fails for an older commit, and if both sides have changed a key.')
+    .option('--overwrite <name>', 'With --git, let the folder win in this tenant, collection or key. Can be repeated. ' +
+      'With the name of the whole tenant, also accept an older commit.', addName)
     .option('--force', 'Accept a folder that names another tenant. With --delete, also one that is empty or lacks more than half of the data.')
     .option('--yes', 'Do not ask for confirmation before deletions')
     .option('--spring', 'Read a repository of Spring Cloud Config. Each application gets the collection TENANT/PROFILE/APPLICATION/config.')
@@ -82,10 +85,15 @@ Examples:
   changewell export acme config --tree
   changewell apply config acme --check
   changewell apply config acme --delete --dry-run --format markdown
-  changewell apply config acme --delete --yes -m 'Release 42' --wait 60s
+  changewell apply config acme --git --delete --yes --wait 60s
+  changewell apply config acme --git --overwrite acme/production/web/workers
   changewell apply config acme --stages 5%:10m,25%:30m --dry-run
   changewell apply config/staging acme/staging
   changewell apply spring-config acme --spring`)
+}
+
+function addName (name: string, names: string[] = []): string[] {
+  return [...names, name.normalize('NFC').replace(/\/$/, '')]
 }
 
 function parseProfiles (text: string): string[] {
@@ -97,6 +105,7 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
   const { message } = options
   const fault = message === undefined ? null : validateMessage(message)
   if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)
+  if (options.overwrite && !options.git) throw new ExplainedError('--overwrite needs --git. Without it, the folder wins everywhere.', 2)
   const send = await openStreamCall(options.url)
   const prepared = await prepare(send, path, tenant, options)
   const { folder, plan, pending } = prepared
@@ -114,10 +123,14 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
   }
   stderr.write(linesOf(describePending(pending.filter(({ state }) => state === 'open'), plan)))
   const opposed = await abortable(send, prepared, options)
-  if (!await abortContradicting(callOf(send), opposed)) return await run(path, tenant, options)
+  const isCurrent = await announce(send, prepared, opposed) && await abortContradicting(callOf(send), opposed)
+  if (!isCurrent) return await run(path, tenant, options)
   const job = { send, options, isShown: asks, conflicts: new Set<number>() }
   const remaining = pending.map((each): Pending => opposed.includes(each) ? { ...each, state: 'aborted' } : each)
-  const { plan: { blocked } } = await converge(job, { ...prepared, pending: remaining })
+  const last = await converge(job, { ...prepared, pending: remaining })
+  if (last === null) return await run(path, tenant, options)
+  const { blocked, held } = last.plan
+  if (last.checkout !== null) assertInEffect(held, shortId(last.checkout.id))
   if (blocked.length === 0) return
   const names = escapeLine(shortList(blocked.map(subjectOf)))
   throw new ExplainedError(`temporary values block ${count(blocked.length, 'change')}: ${names}. ` +
@@ -130,11 +143,11 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
  *
  * @throws RejectedError if the cluster would refuse the plan anyway
  */
-async function abortable (send: StreamCall, { folder, plan, pending }: Prepared, options: Options): Promise<Pending[]> {
-  const all = pending.filter(isContradicting)
+async function abortable (send: StreamCall, prepared: Prepared, options: Options): Promise<Pending[]> {
+  const all = prepared.pending.filter(isContradicting)
   if (all.length === 0) return all
-  if (plan.changes.length > 0) {
-    await sendPlan(send, plan.changes, { ...options, folder, dryRun: true }).catch((error: unknown) => {
+  if (prepared.plan.changes.length > 0) {
+    await sendPrepared(send, prepared, options, true).catch((error: unknown) => {
       if (!isRejection(error, 'ROLLOUT_CONFLICT', 'STAGES_REQUIRED')) throw error
     })
   }
@@ -161,11 +174,10 @@ async function preview (send: StreamCall, prepared: Prepared, options: Options):
 }
 
 /** Asks whether the cluster would accept the plan. Returns null without changes, and if it must wait for a rollout. */
-async function check (send: StreamCall, { folder, plan }: Prepared, options: Options): Promise<Import | null> {
-  if (plan.changes.length === 0) return null
+async function check (send: StreamCall, prepared: Prepared, options: Options): Promise<Import | null> {
+  if (prepared.plan.changes.length === 0) return null
   try {
-    const post = (options: Options) => sendPlan(send, plan.changes, { ...options, folder, dryRun: true })
-    return await withRollout(options, post) as Import
+    return await withRollout(options, (options) => sendPrepared(send, prepared, options, true)) as Import
   } catch (error) {
     if (!isRejection(error, 'ROLLOUT_CONFLICT')) throw error
     printWarning(`the stages are not planned yet, because rollout ${error.problem.id} changes the same keys.`)
@@ -173,15 +185,21 @@ async function check (send: StreamCall, { folder, plan }: Prepared, options: Opt
   }
 }
 
-/** Plans again after each rollout or write of another client that was in the way. Returns the last plan. */
-async function converge (job: Job, prepared: Prepared): Promise<Prepared> {
+/**
+ * Plans again after each rollout or write of another client that was in the way. Returns the last plan, or null if the
+ * command must start again.
+ */
+async function converge (job: Job, prepared: Prepared): Promise<Prepared | null> {
   const setback = await attempt(job, prepared)
   if (setback === null) return prepared
-  const next = await prepareAgain(job.send, prepared.folder, job.options)
+  const next = await prepareAgain(job.send, prepared, job.options)
   const error = setback(next)
   if (error !== null) throw error
-  assertNotOvertaken(prepared.plan, next.plan, next.pending)
-  return await converge(job, next)
+  const overtaken = overtakenError(prepared.plan, next.plan, next.pending)
+  if (overtaken === null) return await converge(job, next)
+  // The mark has shown that this commit is still the newest one.
+  if (job.options.git) return null
+  throw overtaken
 }
 
 /** Returns null if the command is complete. */
@@ -201,7 +219,8 @@ async function attempt (job: Job, prepared: Prepared): Promise<Setback | null> {
     return null
   } catch (error) {
     // Of two equal rollouts, the first one to finish aborts the other.
-    if (error instanceof NotAppliedError) return unlessMade(new Set(plan.changes.map(keyOf)), error)
+    if (error instanceof NotAppliedError) return unlessMade(new Set(plan.changes.map(keyOf)), error, true)
+    if (isRejection(error, 'MARK_CHANGED')) return () => null
     if (error instanceof OutdatedPlanError) return (next) => next.plan.id === plan.id ? error : null
     if (!isRejection(error, 'ROLLOUT_CONFLICT') || conflicts.has(error.problem.id!)) throw error
     conflicts.add(error.problem.id!)
@@ -209,8 +228,9 @@ async function attempt (job: Job, prepared: Prepared): Promise<Setback | null> {
   }
 }
 
-async function join ({ options, isShown }: Job, prepared: Prepared, rollout: Pending): Promise<void> {
+async function join ({ send, options, isShown }: Job, prepared: Prepared, rollout: Pending): Promise<void> {
   const { id, state, stages, unstaged } = rollout
+  await record(send, prepared)
   stderr.write(`${isShown ? '' : textOf(prepared)}Rollout ${id} is ${state}, and has all these changes, so this command joins it.\n`)
   await finishSubmission({ id, needsApproval: false, stages: stages!, unstaged: unstaged! }, options)
 }
@@ -223,20 +243,24 @@ async function waitFor ({ id, agreed }: Pending, { url }: Options): Promise<Setb
   } catch (error) {
     if (!(error instanceof NotAppliedError)) throw error
     error.message += '\nNothing was written, because the folder has changes of this rollout. To try them again, run the command again.'
-    return unlessMade(agreed, error)
+    return unlessMade(agreed, error, false)
   }
 }
 
-/** The changes of a failed rollout were bad or unwanted, so the command does not repeat them. */
-function unlessMade (agreed: Set<string>, error: Error): Setback {
-  return ({ plan }) => overlaps({ agreed }, plan) ? error : null
+/**
+ * The changes of a failed rollout were bad or unwanted, so the command does not repeat them.
+ *
+ * @param isOwn false if the command can succeed without them
+ */
+function unlessMade (agreed: Set<string>, error: Error, isOwn: boolean): Setback {
+  return ({ plan }) => overlaps({ agreed }, plan) || (isOwn && plan.held.some(({ change }) => agreed.has(keyOf(change)))) ? error : null
 }
 
 async function write ({ send, options, isShown }: Job, prepared: Prepared): Promise<void> {
   const { folder, plan: { changes } } = prepared
   const written: Import | Submitted | null = changes.length === 0
-    ? null
-    : await sendPlan(send, changes, { ...options, folder, dryRun: false })
+    ? await record(send, prepared)
+    : await sendPrepared(send, prepared, options, false)
   if (isSubmitted(written)) {
     if (!isShown) stderr.write(textOf(prepared))
     return await finishSubmission(written, options)
@@ -247,12 +271,6 @@ async function write ({ send, options, isShown }: Job, prepared: Prepared): Prom
   await waitForConsumers(options, { tenant: folder.top, ...written, listUnchanged: async () => listCommon(prepared) })
 }
 
-function differs ({ plan: { changes, kept, blocked }, pending }: Prepared): boolean {
-  // A temporary override leaves an empty collection behind. If a collection has content, `kept` also lists that.
-  const hasMore = kept.some(({ type }) => type !== 'collection-delete')
-  return changes.length + blocked.length > 0 || hasMore || pending.some(isContradicting)
-}
-
 /** Lists the values that the keys of the folder had before the write. */
 function listCommon ({ folder, current }: Prepared): Array<Pick<ListedValue, 'revision' | 'isTemporary'>> {
   return [...current].flatMap(([tenant, collections]) => [...collections].flatMap(([collection, { values }]) => {
@@ -260,39 +278,4 @@ function listCommon ({ folder, current }: Prepared): Array<Pick<ListedValue, 're
     const common = [...values.values()].filter(({ key }) => wanted?.has(key))
     return common.map((value) => ({ revision: value.revision!, isTemporary: isTemporary(value) }))
   }))
-}
-
-function textOf ({ plan, current }: Prepared): string {
-  return planText(plan, reachOf(plan.changes, current))
-}
-
-function linesOf (lines: string[]): string {
-  return lines.map((line) => `${line}\n`).join('')
-}
-
-/** @param result null if there are no changes, or if the node has not accepted the dry run */
-function report (prepared: Prepared, result: Import | null, options: Options): string {
-  const { folder, current, plan, pending } = prepared
-  const reach = reachOf(plan.changes, current)
-  const dryRun = options.check ?? options.dryRun ?? false
-  const others = dryRun ? describePending(pending, plan) : []
-  if (options.json) {
-    return planJson(plan, reach, { tenant: folder.top, dryRun, ...result, ...others.length > 0 && { pending: others } })
-  }
-  const description = options.format === 'markdown'
-    ? planMarkdown(plan, reach, [...others, ...stagingLines(result?.staging)])
-    : planText(plan, reach) + linesOf(others)
-  const skipped = result?.skippedChecks ?? []
-  const note = skipped.length === 0 ? '' : `Not checked, because you cannot make this write: ${skipped.join(', ')}.\n`
-  return `${description}${note}${outcomeOf(prepared, result, options)}\n`
-}
-
-/** Contains no names, so it is also valid Markdown. */
-function outcomeOf (prepared: Prepared, result: Import | null, { check, dryRun }: Options): string {
-  const { plan: { id, changes, blocked }, pending } = prepared
-  if (check) return differs(prepared) ? 'The cluster differs from the folder.' : 'The cluster is equal to the folder.'
-  const isOpposed = pending.some((each) => isContradicting(each) || each.state === 'aborted')
-  if (changes.length === 0) return blocked.length > 0 || isOpposed ? 'Nothing was written.' : 'Nothing to do.'
-  if (!dryRun) return `Applied ${count(changes.length, 'change')}. ${undoHint(result!.revision)}`
-  return `Nothing was written. To make exactly these changes, replace --dry-run with: --plan ${id}`
 }

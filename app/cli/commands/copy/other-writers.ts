@@ -7,7 +7,8 @@ import { isRolling } from '../../../../model/proposal-record.ts'
 import { isRejection, type Call } from '../../api/call.ts'
 import { renderChange } from '../../api/change.ts'
 import { subjectOf } from '../../tree/describe-plan.ts'
-import { keyOf, type Pending } from './pending.ts'
+import { keyOf } from '../../tree/items.ts'
+import type { Pending } from './pending.ts'
 import type { Plan, PlannedChange } from '../../tree/plan.ts'
 
 export function isContradicting (pending: Pending): boolean {
@@ -55,18 +56,18 @@ export async function abortContradicting (call: Call, all: Pending[]): Promise<b
  * A write or a rollout that has started after this command can come from a newer commit, so the command must not take
  * it back.
  *
- * @throws ExplainedError unless the later plan is a part of the earlier one, and no rollout contradicts it
+ * @returns null if the later plan is a part of the earlier one, and no rollout contradicts it
  */
-export function assertNotOvertaken (earlier: Plan, later: Plan, all: Pending[]): void {
+export function overtakenError (earlier: Plan, later: Plan, all: Pending[]): Error | null {
   const textOf = ({ ifSchemas, before, ...change }: PlannedChange): string => `${renderChange(change)}${before?.toString()}`
   const known = new Set(earlier.changes.map(textOf))
   const changed = later.changes.filter((change) => !known.has(textOf(change))).map(subjectOf)
   const advice = 'If the folder is still the newest one, run the command again.'
   if (changed.length > 0) {
-    throw new ExplainedError(`nothing was written, because another client has changed ${escapeLine(shortList(changed))} since this command started. ${advice}`)
+    return new ExplainedError(`nothing was written, because another client has changed ${escapeLine(shortList(changed))} since this command started. ${advice}`)
   }
   const rollout = all.find((pending) => isContradicting(pending) && !covers(pending, later))
-  if (rollout !== undefined) throw new ExplainedError(`nothing was written, because the newer rollout ${contradiction(rollout)}. ${advice}`)
+  return rollout === undefined ? null : new ExplainedError(`nothing was written, because the newer rollout ${contradiction(rollout)}. ${advice}`)
 }
 
 function contradiction ({ id, contradicted }: Pending): string {

@@ -10,6 +10,7 @@ import type { Change } from '../../api/change.ts'
 import { isTemporary } from '../../terminal/expiry.ts'
 import { parseWithChanges } from '../../writes/listed-changes.ts'
 import { subjectOf } from '../../tree/describe-plan.ts'
+import { contentIn, keyOf, present } from '../../tree/items.ts'
 import { isRemoval } from '../../tree/plan.ts'
 import type { Folder } from '../../tree/read-folder.ts'
 import { isSameJson } from '../../tree/tree.ts'
@@ -21,9 +22,6 @@ export interface Pending extends ProposalSummary {
   /** The names of the data for which the folder wants something else. */
   contradicted: string[]
 }
-
-/** Stands for a tenant, a collection or a sharing that exists. */
-const present = Buffer.from('true')
 
 /**
  * Lists the rollouts that run or whose last write is being watched, and the newest open proposals. Call this before
@@ -53,9 +51,12 @@ export async function listPending (send: StreamCall, tenant: string): Promise<Pr
   }
 }
 
-/** @param deletes true if the folder also manages the data that it lacks */
+/**
+ * @param deletes true if the folder also manages the data that it lacks
+ * @param isLeftAlone returns true for the data that others may change, although the folder has it
+ */
 export async function comparePending (
-  send: StreamCall, summary: ProposalSummary, folder: Folder, deletes: boolean
+  send: StreamCall, summary: ProposalSummary, folder: Folder, deletes: boolean, isLeftAlone: (change: Change) => boolean
 ): Promise<Pending> {
   const text = await buffer((await send('GET', `/proposals/${summary.id}`)).body)
   const changes = parseWithChanges<ProposalDetails<RawJson>>(text).changes.map(changeOf)
@@ -63,18 +64,13 @@ export async function comparePending (
   // The last change of a key counts.
   for (const [key, change] of new Map(changes.map((change) => [keyOf(change), change]))) {
     if (!isWithin(change.tenant, folder.top) || folder.unmanaged.covers(change.tenant, change.collection)) continue
-    const wanted = wantedOf(folder, change)
+    const wanted = contentIn(folder.tree, change)
     if (isTemporary(change) || (wanted === undefined && !deletes)) continue
     const result = isRemoval(change) ? undefined : change.data ?? change.schema ?? present
     if (wanted && result ? isSameJson(wanted, result) : wanted === result) pending.agreed.add(key)
-    else pending.contradicted.push(subjectOf(change))
+    else if (!isLeftAlone(change)) pending.contradicted.push(subjectOf(change))
   }
   return pending
-}
-
-/** Identifies the tenant, collection, key, schema or sharing that a change affects. */
-export function keyOf ({ tenant, collection, key, pattern, shared }: Change): string {
-  return JSON.stringify([tenant, collection, key, pattern, shared !== undefined])
 }
 
 function changeOf ({ data, ...names }: ProposalDetails<RawJson>['changes'][number]): Change {
@@ -83,13 +79,4 @@ function changeOf ({ data, ...names }: ProposalDetails<RawJson>['changes'][numbe
   const update = decodeCollectionUpdate(data!.bytes)
   if ('shared' in update) return { ...change, ...update }
   return { ...change, pattern: update.pattern, schema: update.schema === null ? null : Buffer.from(update.schema) }
-}
-
-/** Returns what the folder has at the place of a change. */
-function wantedOf ({ tree }: Folder, { tenant, collection, key, pattern, shared }: Change): Buffer | undefined {
-  if (collection === undefined) return tree.has(tenant) ? present : undefined
-  const content = tree.get(tenant)?.get(collection)
-  if (key !== undefined) return content?.values.get(key)?.data
-  if (pattern !== undefined) return content?.schemas.get(pattern)
-  return content !== undefined && (shared === undefined || content.shared) ? present : undefined
 }

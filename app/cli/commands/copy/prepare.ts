@@ -1,28 +1,46 @@
+import { shortList } from '../../../../lib/amounts.ts'
+import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
-import { isDecimal, parentOf } from '../../../../model/names.ts'
+import { isDecimal, isWithin, parentOf } from '../../../../model/names.ts'
+import { isRolling } from '../../../../model/proposal-record.ts'
 import { callOf, nullIfRefused, type StreamCall } from '../../api/call.ts'
 import { findTenant, throwMissing, unlessMissing } from '../../api/place.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { assertNoRefusedValues, checkValues } from '../../sealing/check-values.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
-import type { CheckedPlan } from '../../tree/describe-plan.ts'
+import { readCheckout, uncommittedDoubt, type Checkout } from '../../tree/checkout.ts'
+import { shortId } from '../../tree/commit-order.ts'
+import { subjectOf, type CheckedPlan } from '../../tree/describe-plan.ts'
+import { assertNestable } from '../../tree/assert-nestable.ts'
+import { findDroppedFields } from '../../tree/dropped-fields.ts'
 import { deletionDoubt, ignoredWarnings, placeDoubt } from '../../tree/doubts.ts'
+import { keyOf } from '../../tree/items.ts'
+import { Merge } from '../../tree/merge.ts'
+import { addAuthors, assertNoConflicts } from './held.ts'
+import { fetchMark, markingOf, type Marking, type MarkOptions } from './marking.ts'
 import { comparePending, listPending, type Pending } from './pending.ts'
-import { planChanges } from '../../tree/plan.ts'
+import { isRemoval, planChanges, type HeldChange, type PlannedChange } from '../../tree/plan.ts'
 import { readFolder, type Folder, type LayoutOptions } from '../../tree/read-folder.ts'
 import { expressionWarning } from '../../tree/spring-repository.ts'
 import { readTree, Tree } from '../../tree/tree.ts'
 import { assertFitsOneWrite } from '../../tree/write-limit.ts'
 
-export interface PrepareOptions extends LayoutOptions {
+export interface PrepareOptions extends LayoutOptions, MarkOptions {
   url: string
   plan?: string
   delete?: true
   force?: true
 }
 
-export interface Prepared {
+interface Source {
   folder: Folder
+  /** Null without `--git`. */
+  checkout: Checkout | null
+}
+
+export interface Prepared extends Source {
+  marking: Marking | null
+  merge: Merge
   /** Includes the unmanaged parts, because they can inherit values. */
   current: Tree
   plan: CheckedPlan
@@ -34,8 +52,12 @@ export async function prepare (
   send: StreamCall, path: string, tenant: string, options: PrepareOptions
 ): Promise<Prepared> {
   const explain = (error: NodeJS.ErrnoException): never => { throw explainPathFailure(error, error.path ?? path) }
-  const prepared = await compare(send, tenant, options, (top) => readFolder(path, top, options).catch(explain))
+  const prepared = await compare(send, tenant, options, async (top) => {
+    const folder = await readFolder(path, top, options).catch(explain)
+    return { folder, checkout: options.git ? checkoutOf(folder, options) : null }
+  })
   const { folder, plan } = prepared
+  printReplaced(prepared)
   for (const warning of ignoredWarnings(folder)) printWarning(warning)
   const expressions = folder.isSpring ? expressionWarning(plan.changes) : null
   if (expressions !== null) printWarning(expressions)
@@ -47,30 +69,72 @@ export async function prepare (
   if (doubt !== null) throw new ExplainedError(`nothing was written, because ${doubt}. Check the folder and the tenant. To continue anyway, add --force.`)
   assertFitsOneWrite(plan.changes, folder)
   assertNoRefusedValues(plan.warnings)
+  if (!options.check) assertNestable(plan, folder)
   return prepared
 }
 
 /** Compares the same files with the current data. */
-export async function prepareAgain (send: StreamCall, folder: Folder, options: PrepareOptions): Promise<Prepared> {
-  return await compare(send, folder.top, options, async () => folder)
+export async function prepareAgain (send: StreamCall, source: Source, options: PrepareOptions): Promise<Prepared> {
+  return await compare(send, source.folder.top, options, async () => source)
+}
+
+/** @throws ExplainedError unless the folder is that of a commit, or the command writes nothing */
+function checkoutOf (folder: Folder, { overwrite = [], dryRun, check }: PrepareOptions): Checkout {
+  const outside = overwrite.find((name) => !isWithin(name, folder.top))
+  if (outside !== undefined) throw new ExplainedError(escapeLine(`--overwrite ${outside} is not in ${folder.top}. Give the full name, as the plan prints it.`), 2)
+  const checkout = readCheckout(folder.path)
+  const doubt = uncommittedDoubt(folder)
+  if (doubt === null) return checkout
+  if (!(dryRun ?? check)) throw new ExplainedError(`nothing was written, because ${doubt}. Commit the files, or remove --git.`)
+  printWarning(doubt)
+  return checkout
+}
+
+/** Warns if the folder wins against changes that it may not have seen. */
+function printReplaced ({ checkout, marking, merge, plan }: Prepared): void {
+  const namesOf = (changes: PlannedChange[]): string => escapeLine(shortList(changes.map(subjectOf)))
+  const replaced = checkout === null
+    ? merge.hold(plan.changes, () => false).filter(({ change, reason }) => reason !== 'unseen' || !isRemoval(change)).map(({ change }) => change)
+    : plan.changes.filter((change) => marking!.entries === null && (change.before !== undefined || isRemoval(change)))
+  if (replaced.length === 0) return
+  printWarning(checkout === null
+    ? `the folder wins against what was undone, aborted or changed since the last apply: ${namesOf(replaced)}. To keep such changes, add --git.`
+    : `this tenant has no mark of an earlier commit, so the folder wins in ${namesOf(replaced)}.`)
 }
 
 async function compare (
-  send: StreamCall, tenant: string, options: PrepareOptions, folderFor: (top: string) => Promise<Folder>
+  send: StreamCall, tenant: string, options: PrepareOptions, sourceFor: (top: string) => Promise<Source>
 ): Promise<Prepared> {
+  const stored = await fetchMark(callOf(send), tenant, options)
   const listed = await listPending(send, tenant)
   const current = await unlessMissing(readTree(send, tenant)) ?? new Tree()
   if (current.size === 0 && isDecimal(tenant)) throwMissing(tenant)
   // `tenant` can be an id.
   const [top = tenant] = current.keys()
-  const folder = await folderFor(top)
+  const { folder, checkout } = await sourceFor(top)
+  const marking = stored && markingOf(stored, top, checkout, options)
+  const merge = new Merge(folder, current, marking?.entries ?? null, options.overwrite ?? [])
   const deletes = options.delete === true
   const parents = current.size === 0 ? await missingParents(send, top) : []
   const pending: Pending[] = []
-  for (const each of listed) pending.push(await comparePending(send, each, folder, deletes))
-  const plan = planChanges(folder.tree, folder.unmanaged.omitFrom(current), { deletes, parents })
+  for (const each of listed) {
+    pending.push(await comparePending(send, each, folder, deletes, (change) => checkout !== null && merge.isUnchangedInFolder(change)))
+  }
+  const hold = (changes: PlannedChange[]): HeldChange[] => checkout === null ? [] : heldOf(changes, merge, pending, checkout)
+  const plan = planChanges(folder.tree, folder.unmanaged.omitFrom(current), { deletes, parents, hold })
+  await addAuthors(callOf(send), plan.held)
+  if (!options.check) assertNoConflicts(plan.held)
   const warnings = plan.changes.length === 0 ? [] : await checkValues(options.url, plan.changes, [{ tenant: top }])
-  return { folder, current, plan: { ...plan, warnings }, pending }
+  warnings.push(...await findDroppedFields(send, top, plan.changes, current))
+  return { folder, checkout, marking, merge, current, plan: { ...plan, warnings }, pending }
+}
+
+/** A change that a rollout is making stays in the plan, which then joins or awaits it. So does a repeated proposal. */
+function heldOf (changes: PlannedChange[], merge: Merge, pending: Pending[], { id }: Checkout): HeldChange[] {
+  const [rolling, open] = [pending.filter(isRolling), pending.filter(({ state }) => state === 'open')]
+  const has = (list: Pending[], change: PlannedChange): boolean => list.some(({ agreed }) => agreed.has(keyOf(change)))
+  const held = merge.hold(changes, (change) => has(rolling, change) || (has(open, change) && merge.commitOf(change) === shortId(id)))
+  return held.map((each) => each.reason === 'taken-back' && has(open, each.change) ? { ...each, reason: 'proposed' } : each)
 }
 
 async function missingParents (send: StreamCall, tenant: string): Promise<string[]> {

@@ -1,0 +1,62 @@
+/* Decides whether a checkout is newer than the commits that a tenant has got. */
+import { hash } from 'node:crypto'
+import { ancestorsMax, hasHistory, isAncestor, type Checkout } from './checkout.ts'
+
+/** The last applied commit of one repository. Several repositories can share a tenant. */
+export interface AppliedCommit {
+  /** A hash, because a remote can have credentials. */
+  repository: string
+  id: string
+  seconds: number
+  /** The results of `shortId` for its ancestors, and for the commits that were applied before it. */
+  earlier: string[]
+}
+
+export interface Order {
+  /** `diverged` is a later commit that lacks the applied one, as after a force push. */
+  result: 'newer' | 'diverged' | 'older' | 'unknown'
+  /** The id of the applied commit that the result refers to. */
+  other?: string
+}
+
+const repositoriesMax = 20
+
+export function shortId (id: string): string {
+  return id.slice(0, 12)
+}
+
+/** Ancestry decides if the clone or the mark knows it. Otherwise, the dates decide. */
+export function orderOf (checkout: Checkout, applied: AppliedCommit[]): Order {
+  const { id, seconds, ancestors } = checkout
+  const successor = applied.find(({ earlier }) => earlier.includes(shortId(id)))
+  if (successor !== undefined) return { result: 'older', other: successor.id }
+  const last = lastOf(checkout, applied)
+  if (last === undefined || last.id === id || ancestors.includes(last.id) || isAncestor(checkout, last.id, id)) return { result: 'newer' }
+  const other = last.id
+  if (seconds < last.seconds || isAncestor(checkout, id, other)) return { result: 'older', other }
+  if (seconds === last.seconds) return { result: 'unknown', other }
+  return { result: hasHistory(checkout) ? 'diverged' : 'newer', other }
+}
+
+/** Returns the list after a checkout is applied. An older checkout makes its successors new again. */
+export function withCheckout (checkout: Checkout, applied: AppliedCommit[], { result }: Order): AppliedCommit[] {
+  const { id, ancestors } = checkout
+  const last = lastOf(checkout, applied)
+  if (last?.id === id && result === 'newer') return applied
+  const replaced = last !== undefined && (result === 'newer' || result === 'diverged') ? [last.id, ...last.earlier] : []
+  const earlier = [...new Set([...ancestors.slice(0, ancestorsMax / 2), ...replaced].map(shortId))].slice(0, ancestorsMax)
+  // A date in the future would make all later commits look older.
+  const seconds = Math.min(checkout.seconds, Math.floor(Date.now() / 1000))
+  const others = applied.filter((each) => each !== last && !each.earlier.includes(shortId(id)))
+  return [{ repository: repositoryOf(checkout), id, seconds, earlier }, ...others].slice(0, repositoriesMax)
+}
+
+/** A repository that has moved is known by its commits. */
+function lastOf (checkout: Checkout, applied: AppliedCommit[]): AppliedCommit | undefined {
+  return applied.find(({ repository }) => repository === repositoryOf(checkout)) ??
+    applied.find(({ id }) => id === checkout.id || checkout.ancestors.includes(id))
+}
+
+function repositoryOf ({ repository }: Checkout): string {
+  return shortId(hash('sha256', repository))
+}
