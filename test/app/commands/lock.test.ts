@@ -133,6 +133,22 @@ for (const signal of ['SIGSTOP', 'SIGKILL'] as const) {
   })
 }
 
+t.test('ends the program of a holder that is stopped before it knows the process id', async (t) => {
+  const preload = join(tempDir(t), 'stop.cjs')
+  writeFileSync(preload, `const processes = require('node:child_process'), { spawn } = processes
+    processes.spawn = (...args) => {
+      const child = spawn(...args)
+      if (args[0] === 'sh') process.kill(process.pid, 'SIGSTOP')
+      return child
+    }
+    require('node:module').syncBuiltinESMExports()`)
+  const words = ['lock', 'acme/settings', 'early', '--ttl', '6s', '--', 'sh', '-c', stubborn]
+  const holder = start(t, words, { ...settings, NODE_OPTIONS: `--require ${preload}` })
+  t.strictSame(await survivors('early', await pidsOf(holder)), [])
+  holder.child.kill('SIGCONT')
+  t.equal((await holder.ended).code, 76)
+})
+
 t.test('ends the processes that the program leaves behind before the release', async (t) => {
   const fifo = join(tempDir(t), 'fifo')
   const holder = lock(t, 'leftover', `mkfifo ${fifo}; timeout 600 sh -c 'echo pids $PPID $$; echo > ${fifo}; exec sleep 600' & read line < ${fifo}`)

@@ -106,7 +106,8 @@ async function acquire (target: Target, name: string, value: unknown, options: L
 /** Resolves when all processes of the program have ended. */
 async function supervise (lock: Lock, target: Target, words: string[], ttlMs: number): Promise<Exit> {
   const graceMs = Math.min(graceFraction * ttlMs, graceMsMax)
-  const watchdog = new DeadlineWatchdog()
+  const variable: [string, string] = ['CHANGEWELL_LOCK', keyPath(target, lock.key)]
+  const watchdog = new DeadlineWatchdog(variable)
   let program: Program | undefined
   let timer: NodeJS.Timeout | undefined
   let isLost = false
@@ -132,9 +133,8 @@ async function supervise (lock: Lock, target: Target, words: string[], ttlMs: nu
   forwardSignals(() => program)
   let exit: Exit
   try {
-    program = await Program.start(words, environmentWith([
-      ['CHANGEWELL_FENCING_TOKEN', String(lock.token)], ['CHANGEWELL_LOCK', keyPath(target, lock.key)],
-    ]))
+    watchdog.set(undefined, () => lock.remainingMs)
+    program = await Program.start(words, environmentWith([['CHANGEWELL_FENCING_TOKEN', String(lock.token)], variable]))
     watchdog.set(program.pid, () => lock.remainingMs)
     lock.signal.addEventListener('abort', onAbort)
     check()
