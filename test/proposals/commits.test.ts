@@ -185,7 +185,8 @@ t.test('tells a confirmed commit, a pull request, a stated commit and a direct w
     '1 change with a commit that CI confirms in pull request 7.',
     '1 change with a commit that only the author states.',
   ])
-  t.strictSame(linesOf(json.stdout).map((line) => JSON.parse(line)).map((change) => [change.approval, commitOf(change)]), [
+  const changes = linesOf(json.stdout).map((line) => JSON.parse(line))
+  t.strictSame(changes.map((change) => [change.approval, commitOf(change)]), [
     ['commit', confirmed], ['none', { ...stated, confirmedRef: 'refs/pull/7/merge' }], ['none', stated], ['none', {}],
   ])
   t.equal(history.stdout.split('\t')[3], `(${confirmedText}) ${url}`)

@@ -30,7 +30,9 @@ export function KeyRow ({ tenant, collection, value, onEdit }: Props) {
           <Source tenant={tenant} value={value} />
         </div>
       </td>
-      <td><Moment time={value.timestamp} /> <KeyAuthor tenant={tenant} collection={collection} value={value} isBrief /></td>
+      <td>
+        <Moment time={value.timestamp} /> <KeyAuthor tenant={tenant} collection={collection} value={value} isBrief />
+      </td>
     </tr>
   )
 }
