@@ -33,6 +33,7 @@ const valueBytesMax = 4096
 
 /** With these limits, a summary has fewer than 3,000 characters, and fits into one text block of Slack. */
 const summaryChangesMax = 8
+const summaryLinesMax = 11
 const lineCharactersMax = 260
 
 export function missedNotice (reason: string): Notice {
@@ -50,7 +51,8 @@ export function missedNotice (reason: string): Notice {
 
 /** Returns plain text. No name, value or message can start a line of its own. */
 export function summaryOf ({ lines, changes, changeCount, isBrief, changeLines }: Notice): string {
-  const listed = changeLines?.slice(0, summaryChangesMax) ?? changes.slice(0, summaryChangesMax).map(changeLine)
+  const listedMax = Math.min(summaryChangesMax, summaryLinesMax - lines.length)
+  const listed = changeLines?.slice(0, listedMax) ?? changes.slice(0, listedMax).map(changeLine)
   const unlisted = (changeLines?.length ?? changeCount) - listed.length
   if (unlisted > 0) listed.push(`and ${countText(unlisted, 'more change')}`)
   return [...lines.map(escapeLine), ...isBrief ? [] : listed].map(shortened).join('\n')
