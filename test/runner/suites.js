@@ -37,7 +37,7 @@ const ecosystem = {
   'test/discovery': ['documented-provider'],
   'test/docs': ['event-source', 'examples', 'git', 'identity-providers', 'openapi', 'schemathesis', 'single-sign-on'],
   'test/flags': ['providers'],
-  'test/rollouts': ['apply', 'chat', 'prometheus'],
+  'test/rollouts': ['apply', 'chat', 'prometheus', 'warnings'],
   'test/rollouts/weather': ['matrix'],
   'test/sealed': ['recipes', 'terminal'],
   'test/tls': ['curl-and-openssl'],

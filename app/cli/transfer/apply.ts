@@ -18,6 +18,7 @@ import { compareWithCluster } from './compare-with-cluster.ts'
 import type { KeyListener, MissingUpdate } from './comparison.ts'
 import { describeChanges, listDifferences } from './describe.ts'
 import type { Source } from '../api/item.ts'
+import { PendingChanges, type Scope } from '../api/pending-changes.ts'
 import { describeReach, readReach } from '../api/reach.ts'
 import { writeInParts } from './write-in-parts.ts'
 import { assertNoRefusedValues, checkValues, printFindings } from '../sealing/check-values.ts'
@@ -63,6 +64,7 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
   if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)
   const isImport = inParts !== undefined
   const showsValues = dryRun === true && (stdout.isTTY || isImport)
+  const pending = await PendingChanges.list(url)
   const { comparison, before } = await compareWithCluster(source, url, { deletes: options.delete, showsValues, onKey })
   const { added, changed, deleted, unchanged } = comparison.counts()
   const count = added + changed + deleted
@@ -83,6 +85,14 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
   printFindings(findings)
   const updates = comparison.missingUpdates()
   const summary = `${added} to add, ${changed} to change, ${deleted} to delete, ${unchanged} unchanged`
+  const scopes = comparison.topPlaces().map((place): Scope => (
+    { ...place, hasChildren: true, includes: (name) => comparison.determines(name) }))
+  const warnOfPending = (options: ApplyOptions): Promise<void> => (
+    pending.warn(scopes, changes ?? [...comparison.differences(), ...comparison.removals], options))
+  const checkAndWarn = async (options: ApplyOptions): Promise<void> => {
+    await check(changes, updates, { ...options, dryRun: true })
+    await warnOfPending(options)
+  }
   if (dryRun === true) {
     const values = showsValues && changes !== null ? describeChanges(changes, before) : null
     // Programs read the list of names, so values go to standard output only on a terminal.
@@ -90,18 +100,17 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
     stdout.write(`${(stdout.isTTY ? values : null) ?? listDifferences(comparison)}${listUpdates(updates)}${summary}\n`)
     const reach = describeReach(await readReach(url, changes ?? [...comparison.differences(), ...comparison.removals]))
     if (reach !== '') (stdout.isTTY ? stdout : stderr).write(reach)
-    return withRollout(options, (options) => check(changes, updates, options)).then(() => null, allowParts)
+    return withRollout(options, checkAndWarn).then(() => null, allowParts)
   }
   if (deleted > 0 && yes !== true && !options.propose) {
-    if (changes !== null && stdin.isTTY) {
-      await withRollout(options, (options) => check(changes, updates, { ...options, dryRun: true })).catch(allowParts)
-    }
+    if (changes !== null && stdin.isTTY) await withRollout(options, checkAndWarn).catch(allowParts)
     await confirm(`${summary}. Continue?`, 'the deletion of keys')
   }
   const result = await withRollout(options, async (options) => {
     if (changes === null) return null
     if (!isSubmission(options)) return await writeTogether(changes, updates, options)
     stderr.write(`${summary}\n`)
+    await warnOfPending(options)
     return { written: await writeAtomically(url, changes, options, updates), remaining: [] }
   }).catch(allowParts)
   const written = result?.written ?? null
@@ -113,6 +122,7 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
   }
   if (result === null) await writeInParts(comparison, source, { url, message, count, onKey, beforeValues })
   await writeUpdates(remaining, options)
+  await warnOfPending(options)
   stdout.write(`${listUpdates(updates)}${added} added, ${changed} changed, ${deleted} deleted, ${unchanged} unchanged\n`)
   return written
 }

@@ -5,6 +5,7 @@ import { escapeLineSeparators } from '../../../model/json/raw-json.ts'
 import { validateCollectionName, validateKey, validateTenantName } from '../../../model/names.ts'
 import { isSealed } from '../../../model/sealed/format.ts'
 import { nameOf, type Item, type Value } from '../api/item.ts'
+import type { Name } from '../api/pending-changes.ts'
 import type { PlaceName } from '../api/place.ts'
 import { warnOnce } from './warn-once.ts'
 
@@ -21,6 +22,8 @@ interface Collection {
    * cluster has different data for a key, the digest is replaced by the revision of the key in the cluster.
    */
   keys: Map<string, string | number>
+  /** The wanted keys that already have their data. */
+  unchanged: Set<string>
   /** The schemas and the sharing that the cluster lacks. */
   updates: CollectionUpdate[]
   /** The patterns that have a schema in the cluster. */
@@ -84,7 +87,7 @@ export class Comparison {
     if (collection === undefined) {
       const fault = validateCollectionName(name)
       if (fault !== null) return `the collection ${JSON.stringify(name)} ${fault}`
-      collection = { isMissing: true, keys: new Map(), updates: [] }
+      collection = { isMissing: true, keys: new Map(), unchanged: new Set(), updates: [] }
       collections.set(name, collection)
     }
     collection.updates.push(...updates)
@@ -129,6 +132,7 @@ export class Comparison {
       if (this.#findsRemovals && lease === undefined) this.removals.push({ tenant, collection: name!, key, revision })
     } else if (digest === digestOf(value)) {
       collection.keys.delete(key)
+      collection.unchanged.add(key)
       this.onUnchanged?.(key, revision)
     } else {
       collection.keys.set(key, revision)
@@ -137,6 +141,14 @@ export class Comparison {
       if (isEnding && this.ending.count++ === 0) this.ending.example = nameOf(tenant, name, key)
     }
     return collection.keys.has(key)
+  }
+
+  /** Returns true if the source determines a tenant, a collection or a key. */
+  determines ({ tenant, collection: name, key }: Name): boolean {
+    if (name === undefined) return this.#tenants.has(tenant)
+    const collection = this.#tenants.get(tenant)?.collections.get(name)
+    if (collection === undefined) return false
+    return key === undefined || this.#findsRemovals || collection.keys.has(key) || collection.unchanged.has(key)
   }
 
   /** Returns each wanted tenant that has no wanted ancestor, or its collection if nothing else in it is wanted. */

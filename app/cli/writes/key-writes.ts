@@ -17,6 +17,7 @@ import { findEffective, inheritedFrom, inheriting, type EffectiveValue } from '.
 import { toJsonText } from '../api/raw-json.ts'
 import { describeReach, readReach, withReach } from '../api/reach.ts'
 import { openStreamCall, RejectedError } from '../api/call.ts'
+import { PendingChanges } from '../api/pending-changes.ts'
 import { keyPath } from '../api/paths.ts'
 import { endText, isTemporary } from '../terminal/expiry.ts'
 import { shownValues } from './change-line.ts'
@@ -57,12 +58,12 @@ export async function putValue (target: Target, key: string, data: Buffer, optio
   const send = await openStreamCall(url)
   const headers = { 'content-type': 'application/json', ...conditionOf(ifRevision) }
   await assertCanWait(options, target.tenant)
-  if (options.ifLock) {
-    const [written] = await writeIfLocked(send, [change], { tags: tag, message }).catch(explainUnknownExpiry)
-    return await finishWrite(target, written!, options)
-  }
-  const { body } = await send('PUT', keyPath(target, key), headers, content).catch(explainUnknownExpiry)
-  await finishWrite(target, await jsonOf(body) as WrittenKey, options)
+  const pending = await PendingChanges.list(url, false)
+  const written = options.ifLock
+    ? (await writeIfLocked(send, [change], { tags: tag, message }).catch(explainUnknownExpiry))[0]!
+    : await jsonOf((await send('PUT', keyPath(target, key), headers, content).catch(explainUnknownExpiry)).body) as WrittenKey
+  await pending.warn([], [change])
+  await finishWrite(target, written, options)
 }
 
 function expiryOf ({ ttl, for: seconds, lease }: WriteOptions): Pick<Change, 'ttlSeconds' | 'keepPrevious' | 'lease'> {
@@ -121,7 +122,9 @@ function conditionOf (revision: number | undefined): Record<string, string> {
 /** Stores the changes as a proposal or starts their rollout. */
 export async function submitChanges (changes: Change[], options: WriteOptions): Promise<void> {
   await assertCanWait(options, changes[0]!.tenant)
+  const pending = await PendingChanges.list(options.url)
   const response = await postChanges<Submitted | Import>(changes, options)
+  await pending.warn([], changes, options)
   if (isSubmitted(response)) await finishSubmission(response, options)
   else await finishUnprotected(response, changes, options)
 }
@@ -146,7 +149,9 @@ export function assertCanSubmitEdit (stored: EffectiveValue, options: WriteOptio
 export async function previewChanges (changes: Change[], options: WriteOptions): Promise<void> {
   const { url, json } = options
   const send = await openStreamCall(url)
+  const pending = await PendingChanges.list(url)
   const checked = await postChanges<Import>(changes, options).catch(explainOldNode('dry runs'))
+  await pending.warn(changes, changes, options)
   const listed: ListedChange[] = []
   for (const { ifRevision, keepPrevious, data, ...change } of changes) {
     const { tenant, collection, key } = change
@@ -191,9 +196,12 @@ export async function patchValue (
   const send = await openStreamCall(url)
   await warnAboutReplacedValue(target, key, options)
   await assertCanWait(options, target.tenant)
+  const pending = await PendingChanges.list(url, false)
   const { body } = await inheriting(send)('PATCH', `${keyPath(target, key)}?${query}`, headers, text).catch((error: unknown) => {
     if (!(error instanceof RejectedError) || error.code !== 'METHOD_NOT_ALLOWED') return explainUnknownExpiry(error)
     throw new ExplainedError('the node runs a release without patches. Upgrade it, or run: changewell edit')
   })
-  await finishWrite(target, await jsonOf(body) as WrittenKey, options)
+  const written = await jsonOf(body) as WrittenKey
+  await pending.warn([], [{ ...target, key }])
+  await finishWrite(target, written, options)
 }

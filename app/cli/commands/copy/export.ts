@@ -11,6 +11,7 @@ import { writeFiles } from '../../files/write-files.ts'
 import { inheriting, isTopLevel, ownOption } from '../../api/inheritance.ts'
 import type { Value } from '../../api/item.ts'
 import { missingCollection, readPlace, type Moment } from '../../api/place.ts'
+import { PendingChanges } from '../../api/pending-changes.ts'
 import { isStandardOutput } from '../../files/standard-output.ts'
 import { callOf, openStreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
@@ -66,6 +67,7 @@ async function exportTree (tenant: string, path: string, options: Options, comma
   const { url, at, format } = options
   if (isStandardOutput(path) || formatOf(path) !== null) throw new ExplainedError(`--tree needs a folder, but ${path} would be a single file.`, 2)
   const send = await openStreamCall(url)
+  const pending = at === undefined ? await PendingChanges.list(url, false) : null
   const tree = await readTree(send, tenant, at)
   const collectionsOf = (tree: Tree): Collection[] => [...tree.values()].flatMap((byName) => [...byName.values()])
   for (const { values } of collectionsOf(tree)) usePermanentValues(values)
@@ -77,6 +79,7 @@ async function exportTree (tenant: string, path: string, options: Options, comma
   if (temporary > 0) printWarning(`the export leaves out ${countText(temporary, 'value')} with a lease or an expiry`)
   const [top] = [...tree.keys()] as [string]
   if (await mayInherit(send, top)) warnOfOmittedInheritance('the folder', top)
+  await pending?.warn([{ tenant: top, hasChildren: true }])
   for (const file of removed) stdout.write(`Removed ${file}.\n`)
   stdout.write(`Saved ${countText(values.length - temporary, 'key')} of ${countText(saved.size, 'tenant')} in ${path}.\n`)
 }

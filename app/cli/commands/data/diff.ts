@@ -8,6 +8,7 @@ import {
   findCurrentPlace, findPastPlace, findRenamed, identify, meaningsOf, readPlace, throwMissing,
   type Moment, type Place, type PlaceName,
 } from '../../api/place.ts'
+import { PendingChanges } from '../../api/pending-changes.ts'
 import { toJsonText } from '../../api/raw-json.ts'
 import { jsonPatch } from '../../terminal/value-differences.ts'
 import { placeArgument } from '../../options/arguments.ts'
@@ -50,6 +51,7 @@ async function run (
   if (second === undefined && old === undefined) command.error('missing second tenant or collection. Add it, or use --from to compare with an earlier revision.')
   const plain = await openStreamCall(url)
   const [call, send] = [callOf(plain), inheriting(plain, own)]
+  const pending = old === undefined || current === undefined ? await PendingChanges.list(url, false) : null
   const from = await findSide(call, send, first, old)
   let to = await findSide(call, send, second ?? first, current)
   if (second === undefined && from.place !== null && to.place === null) {
@@ -68,6 +70,9 @@ async function run (
   differences.sort((a, b) => a.name < b.name ? -1 : 1)
   if (json) stdout.write(`{"differences":[${differences.map(withPatch).map(toJsonText).join()}]}\n`)
   else for (const difference of differences) stdout.write(describeDifference(difference))
+  const present = [old === undefined && from.place, current === undefined && to.place].flatMap((place) => place || [])
+  await pending?.warn(present.map((place) => (
+    { ...place, hasChildren: place.collection === undefined, inherits: !own })))
   if (differences.length > 0) process.exitCode = 1
 }
 

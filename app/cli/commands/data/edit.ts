@@ -23,6 +23,7 @@ import { textToJson } from '../../files/value-input.ts'
 import { shellWord } from '../../../../lib/shell-word.ts'
 import { assertNotSealed } from '../../sealing/assert-not-sealed.ts'
 import { warnAboutValues } from '../../sealing/check-values.ts'
+import { PendingChanges } from '../../api/pending-changes.ts'
 import { isSubmission } from '../../api/post-write.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
 import { withRollout } from '../../api/with-rollout.ts'
@@ -59,6 +60,9 @@ async function run (target: Target, key: string, options: WriteOptions): Promise
   const stored = await readEffective(send, target, key)
   assertNotSealed(stored.data.bytes)
   assertCanSubmitEdit(stored, options)
+  // The user must know this before the work of editing, and also if the value stays unchanged.
+  const pending = await PendingChanges.list(options.url, false)
+  await pending.warn([{ ...target, key, inherits: inheritedFrom(stored) !== undefined }])
   // The directory is private, because values can be secrets. It survives a signal, so that saved work is not lost.
   const directory = await mkdtemp(join(tmpdir(), 'changewell-edit-'))
     .catch(throwPathFailure(tmpdir()))

@@ -12,6 +12,7 @@ import { inLine } from '../../terminal/guard.ts'
 import { inheriting } from '../../api/inheritance.ts'
 import { nameOf } from '../../api/item.ts'
 import { findCurrentPlace, findTenant, meaningsOf, throwMissing, type Place } from '../../api/place.ts'
+import { PendingChanges } from '../../api/pending-changes.ts'
 import { describeReach, readReach, withReach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
 import { callOf, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
@@ -88,12 +89,16 @@ async function run (sourceName: string, targetName: string, keys: string[], opti
   const asks = !dryRun && !options.yes && !options.propose && options.plan === undefined
   const hasPreview = dryRun ?? (asks || isSubmission(options))
   const output = outputOf(options)
+  const pending = await PendingChanges.list(url)
   let promotion = await post(send, { ...request, plan: options.plan, dryRun: hasPreview }, options)
   const reach = await readReach(url, hasPreview ? promotion.changes : [])
   const total = count(promotion.changes.length, 'change')
   const summary = promotion.changes.map((change) => describeChange(change)).join('') +
     describeReach(reach) + describeKept(promotion, target) + children
   if (!json) output.write(summary)
+  const scopes = [source, target].flatMap(({ tenant }) => (
+    (request.keys ?? [undefined]).map((key) => ({ tenant, collection: source.collection, key }))))
+  await pending.warn(scopes, promotion.changes, options)
   printSkippedChecks(promotion)
   if (dryRun) printStaging(promotion)
   else if (hasPreview && promotion.changes.length > 0) {

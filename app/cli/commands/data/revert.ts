@@ -13,6 +13,7 @@ import { printWarning } from '../../terminal/print-warning.ts'
 import {
   findPastPlace, findRenamed, findTenant, meaningsOf, unlessMissing, type Moment, type PlaceName,
 } from '../../api/place.ts'
+import { PendingChanges } from '../../api/pending-changes.ts'
 import { describeReach, readReach, withReach, type Reach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
 import { callOf, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
@@ -76,8 +77,15 @@ async function run (name: string, key: string | undefined, options: Options): Pr
   const call = callOf(send)
   const request = { ...'revision' in at ? { revision: Number(at.revision) } : at, key, message, ...!children && { descendants: false } }
   const meanings = meaningsOf(name).filter(({ collection }) => key === undefined || collection !== undefined)
-  const post = (fields: object): Promise<Result | null> => (
-    revertPlace(send, meanings, { ...request, ...fields }, options))
+  const pending = await PendingChanges.list(url)
+  async function post (fields: object): Promise<Result | null> {
+    const result = await revertPlace(send, meanings, { ...request, ...fields }, options)
+    if (result === null) return null
+    const { place, answer } = result
+    const hasChildren = children && place.collection === undefined
+    await pending.warn([{ ...place, key, hasChildren }], answer.changes, options)
+    return result
+  }
   if (meanings[0] !== undefined) await assertCanWait(options, meanings[0].tenant)
   const submits = isSubmission(options) && !dryRun
   const asks = stdin.isTTY && stdout.isTTY && !yes && !dryRun && !submits

@@ -11,6 +11,7 @@ import { collectionArgument, messageOption, tagOption } from '../../options/argu
 import { callOf, openStreamCall, RejectedError } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { dryRunOption, previewChanges, submitChanges, type WriteOptions } from '../../writes/key-writes.ts'
+import { PendingChanges } from '../../api/pending-changes.ts'
 import { isSubmission } from '../../api/post-write.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
 
@@ -44,15 +45,18 @@ async function run (target: Target, keys: string[], options: WriteOptions): Prom
   try {
     if (dryRun) return await previewChanges(changes, options)
     if (isSubmission(options)) return await submitChanges(changes, options)
+    const pending = await PendingChanges.list(url, false)
     if (options.ifLock) written = await writeIfLocked(send, changes, { tags: tag, message })
     else {
       const { body } = await callOf(send)<WrittenChanges>('POST', '/changes', { changes: changes.map((change) => ({ ...change, tags: tag, message })) })
       written = body.changes!
     }
     printRevision(written.at(-1)!, json)
+    await pending.warn([], changes)
   } catch (error) {
     if (!(error instanceof RejectedError) || error.problem.status !== 404) throw error
     const key = error.problem.key ?? keys[0]!
+    await (await PendingChanges.list(url, false)).warn([{ ...target, key }])
     const from = await findSource(send, target, key)
     if (from === undefined) throw error
     throw new ExplainedError(`${target.tenant} inherits the key ${key} from ${from}, and cannot delete it. Nothing was deleted. ` +

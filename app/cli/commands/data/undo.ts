@@ -9,6 +9,7 @@ import { explainUndo, warningsOf } from '../../writes/undo-write.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
+import { PendingChanges } from '../../api/pending-changes.ts'
 import { describeReach, readReach, withReach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
 import { openStreamCall, type StreamCall } from '../../api/call.ts'
@@ -64,6 +65,7 @@ async function run (revision: number, options: Options): Promise<void> {
   const output = outputOf(options)
   const asks = stdin.isTTY && output.isTTY && !yes && !dryRun && !options.propose
   const hasPreview = dryRun || asks || wait !== undefined || isSubmission(options)
+  const pending = await PendingChanges.list(url)
   let result = await post(send, path, { tenant, message, dryRun: hasPreview }, options)
   const reach = await readReach(url, dryRun || asks ? result.changes : [])
   const print = (to: NodeJS.WriteStream): void => {
@@ -72,6 +74,9 @@ async function run (revision: number, options: Options): Promise<void> {
     if (!asks && result.changes.some(({ type }) => type === 'tenant-delete')) printWarning(sizeOf(result))
   }
   if (asks || !json) print(json ? stderr : output)
+  // Without changes, the response names only the tenants of the write.
+  const scopes = result.changes.length > 0 ? [] : result.undone.tenants.map((tenant) => ({ tenant }))
+  await pending.warn(scopes, result.changes, options)
   if (dryRun || asks) printStaging(result)
   if (hasPreview && !dryRun && result.changes.length > 0) {
     for (const changed of result.undone.tenants) await assertCanWait(options, changed)
