@@ -42,7 +42,7 @@ test('erasure', async (t) => {
   })
 
   await t.test('leaves the data, the approver and the undo of an applied proposal', async (t) => {
-    await write(put('WORKERS', 4))
+    await write(put('WORKERS', 4), put('DB_PASSWORD', 'plain'))
     const id = await propose([put('WORKERS', 8)])
     const { revision } = (await node.post(`/proposals/${id}/approve`, {}, bob)).body
     const settings = { CHANGEWELL_URL: node.url, CHANGEWELL_TOKEN: admin.authorization.slice('Bearer '.length) }
@@ -50,7 +50,9 @@ test('erasure', async (t) => {
     matches(t, await changewell(`proposals erase ${id}`), { code: 2, stderr: /add --yes/ })
     matches(t, await changewell(`proposals erase ${id} --yes`), { code: 0, stdout: `proposal ${id}: erased\n` })
     t.match((await changewell(`proposals show ${id}`)).stdout, /^erased +\S+ by token:admin\n.*^~ acme\/production\/env\/WORKERS\n\n/ms)
-    t.match((await changewell('audit acme')).stdout, `token:ann\tproposal ${id} approved by token:bob`)
+    const { stdout: audit } = await changewell('audit acme')
+    t.match(audit, `token:ann\tproposal ${id} approved by token:bob`)
+    t.match(audit, 'DB_PASSWORD: "plain"', 'a search of the audit finds a secret in the history')
     matches(t, await read(id), { state: 'applied', author: 'token:ann', approver: 'token:bob', changes: [{ before: '(erased)' }] })
     matches(t, (await node.get(`/changes/${revision}`, ann)).body, { data: 8, author: 'token:ann', approver: 'token:bob' })
     t.equal((await node.post(`/changes/${revision}/undo`, {}, bob)).status, 200)

@@ -42,7 +42,9 @@ t.test('keeps secrets out of the messages for a chat', async (t) => {
     const change = { type: 'data' in values ? 'put' : 'delete', tenant: 'acme', collection: 'env', key, inheritedFrom: 'top', ...raw } as LineChange
     t.equal(changeLine(change).slice(`~ acme/env/${key}: `.length), text)
     const notice = { type: 'write', id: '', timestamp: '', lines: [], page: '', fields: {}, changes: [change], changeCount: 1 }
-    t.equal(secrets.exec(jsonOf(notice, '')), null)
+    const { summary, changes: [listed] } = JSON.parse(jsonOf(notice, ''))
+    t.equal(secrets.exec(summary), null)
+    for (const [name, value] of Object.entries(values)) t.strictSame(listed[name], value === sealed ? undefined : value)
   }
 })
 

@@ -16,16 +16,20 @@ export type LineChange = ListedChange & {
 
 /** Describes a change in one line without secrets, styles and control characters, such as `~ acme/env/A: 4 → 8`. */
 export function changeLine (change: LineChange): string {
+  return exactChangeLine({ ...change, ...shownValues(change) })
+}
+
+/** Like `changeLine`, but hides only a value that gets sealed. */
+export function exactChangeLine (change: LineChange): string {
   const { type, from, rollout, lease } = change
   const isOverride = rollout !== undefined && lease !== undefined
-  const line = withNote(describe({ ...change, ...shownValues(change) }), isOverride ? 'staged' : expiryNote(change, type === 'delete'))
+  const line = withNote(describe(change), isOverride ? 'staged' : expiryNote(change, type === 'delete'))
   return escapeLine(withNote(line, from && `inherited from ${from}`))
 }
 
 /** Returns a note such as `inherits 100 again from acme` for the deletion of an override. */
-export function inheritanceNote (change: LineChange): string | undefined {
-  const { inherited } = shownValues(change)
-  return inherited && `inherits ${shown(inherited)} again from ${change.inheritedFrom}`
+export function inheritanceNote ({ inherited, inheritedFrom }: LineChange): string | undefined {
+  return inherited && `inherits ${shown(inherited)} again from ${inheritedFrom}`
 }
 
 /** Returns the values of a change with placeholders for secrets. */

@@ -5,7 +5,7 @@ import { RawJson } from '../../../../../model/json/raw-json.ts'
 import { isSealed } from '../../../../../model/sealed/format.ts'
 import { toJsonText } from '../../../api/raw-json.ts'
 import { startOf } from '../../../terminal/value-differences.ts'
-import { changeLine, shownValues, type LineChange } from '../../../writes/change-line.ts'
+import { changeLine, type LineChange } from '../../../writes/change-line.ts'
 
 export interface Notice {
   /** `write`, `missed`, `failing`, `frozen`, `unfrozen`, or the type of an event. */
@@ -62,7 +62,7 @@ export function linkOf ({ page }: Notice, consoleUrl: string): string {
   return `${consoleUrl.replace(/\/+$/, '')}/#/${page}`
 }
 
-/** Returns one line of JSON, in which numbers keep all digits. */
+/** Returns one line of JSON, in which numbers keep all digits. Programs read it, so only its summary hides secrets. */
 export function jsonOf (notice: Notice, consoleUrl: string): string {
   const { type, id, timestamp, fields, changeCount } = notice
   const changes = new RawJson(Buffer.from(`[${notice.changes.map(changeJson).join()}]`))
@@ -73,16 +73,14 @@ export function jsonOf (notice: Notice, consoleUrl: string): string {
 function changeJson (change: LineChange): string {
   const { type, tenant, collection, key, from, inheritedFrom, ttlSeconds, lease, expired, beforeUnknown } = change
   const fields = { type, tenant, collection, key, from, inheritedFrom, ttlSeconds, lease, expired, beforeUnknown }
-  const shown = shownValues(change)
-  const values = (['inherited', 'before', 'data'] as const).map((name) => valueMember(name, change[name], shown[name]))
+  const values = (['inherited', 'before', 'data'] as const).map((name) => valueMember(name, change[name]))
   return toJsonText({ ...fields, ...Object.fromEntries(values) })
 }
 
 /** A description has another name than a value, so that no program confuses the two. */
-function valueMember (name: string, value: RawJson | undefined, shown: RawJson | undefined): [string, unknown] {
-  if (value === undefined) return [name, value]
-  const isDescribed = isSealed(value.bytes) || value.bytes.length > valueBytesMax || !value.bytes.equals(shown!.bytes)
-  return isDescribed ? [`${name}Text`, shortened(startOf(shown!.bytes.toString()))] : [name, value]
+function valueMember (name: string, value: RawJson | undefined): [string, unknown] {
+  const isDescribed = value !== undefined && (isSealed(value.bytes) || value.bytes.length > valueBytesMax)
+  return isDescribed ? [`${name}Text`, shortened(startOf(value.bytes.toString()))] : [name, value]
 }
 
 function shortened (line: string): string {
