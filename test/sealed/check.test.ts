@@ -94,7 +94,7 @@ t.test('has the warnings in each format of a plan, and whole values only in JSON
   })
 })
 
-t.test('refuses a folder with a private key, a quoted envelope, or plain text over an inherited secret', async (t) => {
+t.test('refuses a folder with a private key or a quoted envelope', async (t) => {
   const key = JSON.stringify(shopKey.privateKey)
   file('bad/shop-key.json', key)
   file('bad/keys.yaml', `object: ${key}\ntext: '${key}'\npublic: ${JSON.stringify(shopKey.publicKey)}\n`)
@@ -103,6 +103,12 @@ t.test('refuses a folder with a private key, a quoted envelope, or plain text ov
   t.strictSame([code, stdout], [1, ''])
   t.match(stderr, /private key: \S+keys\/object, \S+keys\/text, \S+shop-key\/d\. /)
   t.match(stderr, /texts contain a sealed value, which no reader opens: \S+TOKEN\. /)
-  t.match(stderr, /replaces these sealed values: \S+SHARED \(inherited from acme\/production\)\. /)
   t.notMatch(stderr, new RegExp(`example-47|${shopKey.privateKey.d}`))
+})
+
+t.test('warns of plain text over an inherited secret in a folder, and refuses it in an import', async (t) => {
+  file('override/env.env', 'SHARED=example-4713\n')
+  const stderr = /replaces these sealed values: \S+SHARED \(inherited from acme\/production\)\. /
+  matches(t, await run(t, ['import', join(root, 'override/env.env'), `${shop}/env`], settings), { code: 1, stderr })
+  matches(t, await run(t, ['apply', join(root, 'override'), shop], settings), { code: 0, stderr })
 })

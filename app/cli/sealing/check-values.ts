@@ -58,9 +58,15 @@ export function printFindings (findings: Finding[]): void {
   for (const text of describeFindings(shown)) printWarning(escapeLine(text))
 }
 
-/** For commands that read files. */
-export function assertNoRefusedValues (findings: Finding[]): void {
-  const found = findings.filter(({ type }) => refused.includes(type))
+/**
+ * For commands that read files.
+ *
+ * @param refusesOverrides also refuses plain text over an inherited secret, which `export --unseal` gives to `import`.
+ * The folder of `apply` can need such an override, such as a password for development.
+ */
+export function assertNoRefusedValues (findings: Finding[], refusesOverrides = false): void {
+  const isAllowed = ({ type, detail }: Finding): boolean => type === 'opened' && detail !== undefined && !refusesOverrides
+  const found = findings.filter((finding) => refused.includes(finding.type) && !isAllowed(finding))
   if (found.length === 0) return
   const lines = describeFindings(found).map(escapeLine)
   if (found.some(({ type }) => type === 'opened')) {

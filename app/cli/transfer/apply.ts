@@ -81,7 +81,7 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
   // A large dump is read once more only if it has sealed values.
   const places = count > 0 && (isImport || comparison.wantsSealed) ? comparison.topPlaces() : []
   const findings = await checkValues(url, changes ?? (places.length > 0 ? putsOf(comparison, source) : []), places)
-  if (isImport) assertNoRefusedValues(findings)
+  if (isImport) assertNoRefusedValues(findings, true)
   printFindings(findings)
   const updates = comparison.missingUpdates()
   const summary = `${added} to add, ${changed} to change, ${deleted} to delete, ${unchanged} unchanged`
