@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import { PassThrough, pipeline, Readable } from 'node:stream'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { parseAddress } from '../../../clients/node/src/address.ts'
 import { ChangewellError, dependsOnNode, isUncertain } from '../../../clients/node/src/error.ts'
 import { bodyOf, errorOf, Http, type RequestOptions } from '../../../clients/node/src/http.ts'
@@ -71,6 +72,9 @@ const frozenMs = 10_000
 
 /** A node can need this time for its requests to an issuer. */
 const loginTimeoutMs = 20_000
+
+/** The buffers of a connection can take a smaller body at once. */
+const largeBodyLength = 1024 * 1024
 
 /** Of several URLs, the one that has answered last. Later requests of this process start with it. */
 let preferredUrl = ''
@@ -232,8 +236,23 @@ async function send (
   return { status, headers, body: pipeline(response, received, () => {}) }
 }
 
+/**
+ * A node closes the connection of a body that is too large, and a client that still sends loses the response. Such a
+ * body therefore waits for the consent of the node (RFC 9110, section 10.1.1). A proxy may never give it.
+ */
+function largeContentOf (bytes: Buffer, { headers }: RequestOptions): RequestOptions {
+  let onContinue!: () => void
+  const consent = new Promise<void>((resolve) => { onContinue = resolve })
+  async function * body (): AsyncGenerator<Buffer> {
+    await Promise.race([consent, sleep(nodeTimeoutMs, undefined, { ref: false })])
+    yield bytes
+  }
+  return { headers: { ...headers, 'content-length': bytes.length, expect: '100-continue' }, body: body(), onContinue }
+}
+
 /** Node.js writes the headers in the encoding of a body that is a string, which would encode a reason twice. */
 function contentOf (text: string, { headers = {} }: RequestOptions): RequestOptions {
+  if (text.length > largeBodyLength) return largeContentOf(Buffer.from(text), { headers })
   if (text === '' || headers['changewell-emergency'] === undefined) return { body: text }
   const bytes = Buffer.from(text)
   return { headers: { ...headers, 'content-length': bytes.length }, body: Readable.from([bytes]) }

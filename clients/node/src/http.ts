@@ -54,6 +54,8 @@ export interface RequestOptions {
   isForCopy?: boolean
   /** Called just before the request is sent. If the connection fails earlier, no node can have received the request. */
   onSend?: () => void
+  /** Called when the node answers the header `Expect: 100-continue`. */
+  onContinue?: () => void
   /** Replaces the time limits. Called whenever the node is silent for some seconds. False ends the request. */
   isAlive?: () => Promise<boolean>
 }
@@ -171,6 +173,7 @@ export class Http {
       const request = (node.isSecure ? https : http).request(url, options)
       let response: IncomingMessage | undefined
       let silenceMs = isAlive === undefined ? headersMs : aliveCheckMs
+      request.on('continue', () => requestOptions.onContinue?.())
       if (typeof body === 'object') pipeline(body, request, () => {})
       // If its body fails before the connection is open, the request closes without an error.
       request.on('close', () => { if (response === undefined) reject(closedConnection()) })
