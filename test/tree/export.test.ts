@@ -99,6 +99,13 @@ test('rewrites a file that it cannot edit only if Git has it, and says so', asyn
   t.strictSame(contentOf(folder), { '_tenant.yaml': 'tenant: four', 'db.yaml': 'PORT: 1\n', 'web.yaml': 'a: 1\n' })
 })
 
+test('replaces an earlier export outside of Git, also if the history lacks its values', async (t) => {
+  await store(t, 'mirror', { 'web.json': '{"k":{"a":1,"a":2}}' })
+  const folder = withFiles(tempDir(t), { '_tenant.yaml': 'tenant: mirror', 'web.yaml': 'k: 1\n' })
+  matches(t, await exportTo(folder, 'mirror'), { removed: [join(folder, 'web.yaml')], warnings: [/cannot be edited/] })
+  t.match(contentOf(folder)['web.json'], /"a": 1,\s+"a": 2/)
+})
+
 test('does not trust an edit that reads back differently', async (t) => {
   await store(t, 'five', { 'web.yaml': 'a: x\nb: z' })
   // A new line would start a second document.

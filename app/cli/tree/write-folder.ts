@@ -130,11 +130,17 @@ class Update {
     const reason = old.members === null
       ? 'it is not a valid file of a collection'
       : file.path === old.path ? 'its layout or its size does not allow the change' : 'its format cannot contain the values'
-    if (await old.isRecoverable(this.#send, members)) {
+    if (await this.#isEarlierExport(old) || await old.isRecoverable(this.#send, members)) {
       this.warnings.push(`${old.path} cannot be edited, because ${reason}. The new ${file.path} has none of its comments and formatting.`)
     } else {
       this.faults.push(`${old.path}: the whole file, which cannot be edited, because ${reason}`)
     }
+  }
+
+  /** A script that repeats an export outside of Git must not depend on the length of the history. */
+  async #isEarlierExport ({ path, members, content }: OldFile): Promise<boolean> {
+    if (members === null || (this.#isTracked ??= isTracked(this.#folder))) return false
+    return await textOf(path, members).catch(() => null) === content.toString()
   }
 
   async write (): Promise<void> {
