@@ -1,14 +1,26 @@
-/* Describes mistakes with secrets. The author and the reviewer get the same sentences. */
+/* Describes mistakes with secrets and overrides. The author and the reviewer get the same sentences. */
 import { shortList } from '../lib/amounts.ts'
 import { groupBy } from '../lib/group-by.ts'
 import type { ValueFault } from '../model/sealed/faults.ts'
 
+type FieldFault = 'dropped-fields' | 'hidden-fields'
+
 export interface Finding {
-  type: ValueFault
+  type: ValueFault | FieldFault
   tenant: string
   collection: string
   key: string
   detail?: string
+  /** The inherited fields that an override lacks. */
+  fields?: string[]
+}
+
+const mergeAdvice = 'An override replaces the whole value. To inherit each field, list the collection under "merged" in _tenant.yaml, ' +
+  'or write the defaults and the overrides with import --keep-dots.'
+
+const fieldTexts: Record<FieldFault, string> = {
+  'dropped-fields': `these overrides drop inherited fields: %. ${mergeAdvice}`,
+  'hidden-fields': `these overrides hide new fields of their defaults: %. ${mergeAdvice}`,
 }
 
 const texts: Record<ValueFault, string> = {
@@ -31,7 +43,7 @@ export function isValueFault (type: string): type is ValueFault {
 /** Returns a text for each type of fault. It starts in lower case. */
 export function describeFindings (findings: readonly Finding[]): string[] {
   return [...groupBy(findings, ({ type }) => type)].map(([type, found]) => (
-    texts[type].replace('%', () => shortList(found.map(nameOf)))))
+    { ...texts, ...fieldTexts }[type].replace('%', () => shortList(found.map(nameOf)))))
 }
 
 /** Like `describeFindings`, but starts in upper case. */

@@ -57,7 +57,7 @@ test('refuses values that a format cannot represent, and keeps the existing file
 
 test('refuses to nest a key below another key', async (t) => {
   for (const keys of [['a', 'a.b'], ['a.b', 'a']]) {
-    await t.rejects(write(join(tempDir(t), 'x.json'), keys.map((key) => [key, '{}']), { nest: true }), { message: /"a\.b" cannot be nested/ })
+    await t.rejects(write(join(tempDir(t), 'x.json'), keys.map((key) => [key, '{"c":1}']), { nest: true }), { message: /"a\.b" cannot be nested/ })
   }
 })
 

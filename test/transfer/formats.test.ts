@@ -143,6 +143,14 @@ test('refuses an invalid escape in a .properties file, as Java does', async (t) 
   await t.rejects(readContent(t, 'x.properties', 'a=C:\\\\users\nb=C:\\users'), { message: /x\.properties:2: \\u must be followed by four/ })
 })
 
+test('warns about a name with dots, unless the key keeps them', async (t) => {
+  const content = 'labels: {example.com/tls: 1}'
+  matches(t, await readContent(t, 'x.yaml', content, { flatten: true }), { warnings: [/: labels\.example\.com\/tls\. .* --keep-dots/] })
+  matches(t, await readContent(t, 'x.properties', 'a.b=1', { flatten: true }), { warnings: [] })
+  const { values, warnings } = await readContent(t, 'x.yaml', content, { flatten: true, keepDots: true })
+  t.strictSame([values, warnings], [{ 'labels.example\\.com/tls': '1' }, []])
+})
+
 test('makes dotted keys from nested objects with --flatten', async (t) => {
   t.strictSame((await readContent(t, 'x.yaml', 'db: {pool: {max: 1.50}, a.b: [{c: 1}], none: {}}\nx: null', { flatten: true })).values,
     { 'db.pool.max': '1.50', 'db.a.b': '[{"c":1}]', 'db.none': '{}', x: 'null' })

@@ -1,25 +1,25 @@
 import { readFile, stat } from 'node:fs/promises'
 import { join, sep } from 'node:path'
-import { InvalidArgumentError, type Command } from 'commander'
+import { InvalidArgumentError, Option, type Command } from 'commander'
+import { shortList } from '../../../lib/amounts.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import type { Item, Source, Value } from '../api/item.ts'
+import type { Item, Source } from '../api/item.ts'
 import { isTextFile, keyOfPath } from '../../../formats/config/file-names.ts'
 import { extensions, formatOf, toJson, toMembers, type ParseOptions } from './format.ts'
-import { memoryBytes } from './available-memory.ts'
+import { flattenMembers } from './flatten-members.ts'
 import { listFolder } from './list-folder.ts'
 import { checkSize } from '../../../formats/config/parse/convert.ts'
 import { decodeText, encodingOf } from '../../../formats/config/parse/decode-text.ts'
 import type { Selection } from '../../../formats/config/parse/documents.ts'
-import { flatten } from '../../../formats/config/parse/dotted-keys.ts'
-import { fitsMemory } from '../../../formats/config/parse/memory.ts'
 import { assertNoPlaceholder } from '../../../formats/config/parse/placeholder.ts'
-import { jsonOf, treeOf } from '../../../formats/config/parse/tree.ts'
 import type { Target } from '../api/target.ts'
 
 export interface FileOptions {
   allFiles?: true
   documents?: Selection
   flatten?: true
+  keepDots?: true
   /** The patterns of secret keys. With them, no message quotes a file. */
   seal?: string[]
 }
@@ -40,6 +40,7 @@ export function addFileOptions (command: Command): Command {
     .option('--all-files', 'In a folder, also read .jsonc, .toml and .properties files, and read all other files as text')
     .option('--documents <numbers>', 'Documents to merge if a file has several, such as 2 or 1,3 or all. Later documents win.', parseSelection)
     .option('--flatten', 'Make a dotted key, such as db.port, from each nested field of a single file')
+    .addOption(new Option('--keep-dots', 'Like --flatten, but write a dot inside a name as \\., so that --nest restores the name').implies({ flatten: true }))
 }
 
 function parseSelection (text: string): Selection {
@@ -62,9 +63,9 @@ export async function openFiles (path: string, target: Target, options: FileOpti
   const items: Item[] = [{ place: path, ...target }]
   const files: Files = { async * source () { yield * items }, warnings, hidden: [], others: [] }
   if (!(await stat(path)).isDirectory()) {
-    const values = await readMembers(path, parsing)
-    for (const value of options.flatten ? await flattened(values, path) : values) {
-      items.push({ place: path, ...target, value })
+    const members = await readMembers(path, parsing)
+    for (const [key, data] of options.flatten ? await flattened(members, path, options, warn) : members) {
+      items.push({ place: path, ...target, value: { key, data } })
     }
     return files
   }
@@ -94,12 +95,12 @@ async function readValue (path: string, options: Required<ParseOptions>): Promis
   return Buffer.from(JSON.stringify(text))
 }
 
-async function readMembers (path: string, options: ParseOptions): Promise<Value[]> {
+async function readMembers (path: string, options: ParseOptions): Promise<Map<string, Buffer>> {
   const format = formatOf(path)
   if (format === null) throw new ExplainedError(`${path} has an unknown format. Choose a ${extensions} file, or a folder.`, 2)
   const members = await toMembers(await readContent(path), format, path, options)
   if (members === null) throw new ExplainedError(`${path} must contain an object, because each field becomes a key.`)
-  return [...members].map(([key, data]) => ({ key, data }))
+  return members
 }
 
 function readContent (path: string): Promise<Buffer> {
@@ -108,15 +109,15 @@ function readContent (path: string): Promise<Buffer> {
   })
 }
 
-async function flattened (values: Value[], path: string): Promise<Value[]> {
-  const json = Buffer.concat(values.map(({ data }) => data))
-  if (json.length > memoryBytes / 8 || !await fitsMemory(json.toString(), 'json', memoryBytes)) {
-    throw new ExplainedError(`${path} has too many values for the available memory. Split the file, or remove --flatten.`)
+async function flattened (
+  members: Map<string, Buffer>, path: string, { keepDots }: FileOptions, warn: (warning: string) => void
+): Promise<Map<string, Buffer>> {
+  const ambiguous: string[] = []
+  const onAmbiguous = (key: string): void => { ambiguous.push(key) }
+  const flat = await flattenMembers(members, path, { keepDots, onAmbiguous, advice: 'remove --flatten' })
+  // In these formats, a dot already separates levels.
+  if (ambiguous.length > 0 && !['properties', 'env'].includes(formatOf(path)!)) {
+    warn(`${path}: --nest would split the names with dots in these keys: ${escapeLine(shortList(ambiguous))}. To keep the names, add --keep-dots.`)
   }
-  try {
-    const flat = flatten(new Map(values.map(({ key, data }) => [key, treeOf(data.toString())])))
-    return [...flat].map(([key, tree]) => ({ key, data: Buffer.from(jsonOf(tree)) }))
-  } catch (error) {
-    throw new ExplainedError(error instanceof RangeError ? `${path} has too many nested levels.` : `${path}: ${(error as Error).message}`)
-  }
+  return flat
 }

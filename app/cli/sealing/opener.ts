@@ -17,6 +17,8 @@ export interface KeyValue {
   key: string
   /** JSON text. */
   data: string
+  /** The ancestor that shares the value. */
+  from?: string | undefined
 }
 
 export function unsealOption (purpose = 'Open sealed values with the private key in this file.'): Option {
@@ -75,11 +77,12 @@ export class Opener {
       'Give the secret its own key, or seal the whole value.')
   }
 
-  async #openOrWarn ({ key, data }: KeyValue): Promise<KeyValue> {
-    if (this.hasKeys) return { key, data: (await this.openBytes(key, Buffer.from(data))).toString() }
+  async #openOrWarn (value: KeyValue): Promise<KeyValue> {
+    const { key, data } = value
+    if (this.hasKeys) return { ...value, data: (await this.openBytes(key, Buffer.from(data))).toString() }
     if (!this.#warned.has(key)) printWarning(`the key ${JSON.stringify(key)} is sealed, so the program gets its ciphertext. To open it, add --unseal.`)
     this.#warned.add(key)
-    return { key, data }
+    return value
   }
 }
 

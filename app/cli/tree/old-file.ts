@@ -12,12 +12,20 @@ import { tenantPath } from '../api/paths.ts'
 import { memoryBytes } from '../files/available-memory.ts'
 import { formatOf, toMembers } from '../files/format.ts'
 import { gitCopyOf } from './git-copy.ts'
+import { keysOfFields } from './merged-file.ts'
 import { isSameJson } from './tree.ts'
 
 export type Members = Map<string, Buffer>
 
 /** JSON texts by a description of their place, such as `the value of "port"`. */
 type Facts = Map<string, Buffer>
+
+interface Place {
+  tenant: string
+  /** Undefined for a file `_tenant`. */
+  collection?: string
+  isMerged?: boolean
+}
 
 /** Limits the work of the node. Older values count as lost. */
 const historyPagesMax = 100
@@ -28,21 +36,26 @@ export class OldFile {
   readonly content: Buffer
   /** Null if the file is invalid. */
   readonly members: Members | null
-  readonly #place: { tenant: string, collection?: string }
+  readonly #place: Place
 
-  constructor (path: string, content: Buffer, members: Members | null, place: { tenant: string, collection?: string }) {
+  constructor (path: string, content: Buffer, members: Members | null, place: Place) {
     this.path = path
     this.content = content
     this.members = members
     this.#place = place
   }
 
-  /** @param place has no collection for a file `_tenant` */
-  static async read (path: string, place: { tenant: string, collection?: string }): Promise<OldFile> {
+  static async read (path: string, place: Place): Promise<OldFile> {
     // A pipe would block the command.
     if (!statSync(path).isFile()) throw new ExplainedError(escapeLine(`${path} is not a regular file. Remove or hide it.`))
     const content = readFileSync(path)
-    return new OldFile(path, content, await membersOf(content, path), place)
+    const members = await membersOf(content, path)
+    return new OldFile(path, content, await keysOf(members, path, place) === null ? null : members, place)
+  }
+
+  /** Returns the values as the cluster would store them, or null if the file is invalid. */
+  readKeys (): Promise<Members | null> {
+    return keysOf(this.members, this.path, this.#place)
   }
 
   /** Returns false for an invalid file, unless it has only comments, and for a file whose syntax tree is too large. */
@@ -68,13 +81,13 @@ export class OldFile {
    * @param remaining null if the file is removed
    */
   async findUnsaved (send: StreamCall, remaining: Members | null): Promise<string[]> {
-    const facts = this.#factsOf(this.members)
+    const facts = await this.#factsOf(this.members)
     function forget (known: Iterable<[string, Buffer]>): void {
       for (const [name, json] of known) if (facts.has(name) && isSameJson(facts.get(name)!, json)) facts.delete(name)
     }
-    forget(this.#factsOf(remaining))
+    forget(await this.#factsOf(remaining))
     const copy = facts.size > 0 ? gitCopyOf(this.path) : null
-    if (copy !== null) forget(this.#factsOf(await membersOf(copy, this.path)))
+    if (copy !== null) forget(await this.#factsOf(await membersOf(copy, this.path)))
     const { tenant, collection } = this.#place
     const query = new URLSearchParams(collection === undefined ? {} : { collection })
     for (let count = 0; facts.size > 0 && count < historyPagesMax; count++) {
@@ -95,9 +108,9 @@ export class OldFile {
     return !await this.isEditable() || (await commentsIn(this.content, formatOf(this.path)!))?.length !== 0
   }
 
-  #factsOf (members: Members | null): Facts {
+  async #factsOf (members: Members | null): Promise<Facts> {
     const facts: Facts = new Map(members === null ? [] : [[existence, yes]])
-    for (const [field, json] of members ?? []) {
+    for (const [field, json] of await keysOf(members, this.path, this.#place) ?? []) {
       if (this.#place.collection !== undefined) {
         facts.set(keyFact(field), json)
       } else if (field === 'schemas') {
@@ -106,8 +119,8 @@ export class OldFile {
         }
       } else if (field === 'shared') {
         for (const name of [JSON.parse(json.toString()) as string[]].flat()) facts.set(sharingFact(name), yes)
-      } else if (field === 'unmanaged') {
-        facts.set('the field "unmanaged"', json)
+      } else if (field === 'unmanaged' || field === 'merged') {
+        facts.set(`the field "${field}"`, json)
       }
     }
     return facts
@@ -116,12 +129,16 @@ export class OldFile {
 
 /** Returns null if the content is invalid. */
 export async function membersOf (content: Buffer, path: string): Promise<Members | null> {
-  try {
-    return await toMembers(content, formatOf(path)!, path, { warn: () => {} })
-  } catch (error) {
-    if (error instanceof ExplainedError) return null
-    throw error
-  }
+  return await toMembers(content, formatOf(path)!, path, { warn: () => {} }).catch(nullIfInvalid)
+}
+
+async function keysOf (members: Members | null, path: string, { isMerged }: Place): Promise<Members | null> {
+  return members !== null && isMerged === true ? await keysOfFields(members, path).catch(nullIfInvalid) : members
+}
+
+function nullIfInvalid (error: unknown): null {
+  if (error instanceof ExplainedError) return null
+  throw error
 }
 
 const yes = Buffer.from('true')

@@ -2,6 +2,7 @@ import { realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join, relative, sep } from 'node:path'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { isTextFile } from '../../../formats/config/file-names.ts'
+import { parentOf } from '../../../model/names.ts'
 import { listFolder } from '../files/list-folder.ts'
 import { nameOfStem, stemOfFile, tenantStem } from './file-names.ts'
 import { OldFile } from './old-file.ts'
@@ -18,12 +19,26 @@ export interface OldTenant {
 }
 
 /**
+ * Returns true if the file of a collection has nested fields for its dotted keys.
+ *
+ * @param above the result of `mergedAbove`
+ */
+export function isMergedIn (tenants: Map<string, OldTenant>, above: string[], tenant: string, name: string): boolean {
+  if (tenant === '') return above.includes(name)
+  const isListed = tenants.get(tenant)?.settings.merged.includes(name) === true
+  return isListed || isMergedIn(tenants, above, parentOf(tenant), name)
+}
+
+/**
  * Reads the files that `readFolder` would read. Unlike that function, it accepts invalid files of collections.
  *
+ * @param above the result of `mergedAbove`
  * @returns the tenants by their full names, parents first
  * @throws ExplainedError if the export must not write to the folder; any error of the file system
  */
-export async function readOldFolder (folder: string, top: string): Promise<Map<string, OldTenant>> {
+export async function readOldFolder (
+  folder: string, top: string, above: string[]
+): Promise<Map<string, OldTenant>> {
   const paths = await listOwnFiles(folder)
   if (paths.length > 0 && await intendedTenant(folder) !== top) {
     throw new ExplainedError(`${folder} has files that the export would replace or remove, such as ${paths[0]}. ` +
@@ -55,7 +70,8 @@ export async function readOldFolder (folder: string, top: string): Promise<Map<s
     const tenant = tenantOf(dirname(path))
     const [{ files }, collection] = [tenants.get(tenant)!, nameOf(tenant, stemOfFile(basename(path)))]
     if (files.has(collection)) throw repeated(join(folder, path), files.get(collection)!.path, 'collection')
-    files.set(collection, await OldFile.read(join(folder, path), { tenant, collection }))
+    const isMerged = isMergedIn(tenants, above, tenant, collection)
+    files.set(collection, await OldFile.read(join(folder, path), { tenant, collection, isMerged }))
   }
   return tenants
 }

@@ -3,14 +3,15 @@ import { basename, dirname, join, relative, sep } from 'node:path'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { isTextFile } from '../../../formats/config/file-names.ts'
-import { validateCollectionName, validateKey, validateTenantName } from '../../../model/names.ts'
+import { isWithin, validateCollectionName, validateKey, validateTenantName } from '../../../model/names.ts'
 import { keysMax } from '../files/available-memory.ts'
 import { listFolder } from '../files/list-folder.ts'
 import { printWarning } from '../terminal/print-warning.ts'
 import { nameOfStem, stemOfFile, tenantStem } from './file-names.ts'
+import { mergedSource } from './merged-file.ts'
 import { SourceFile, type CollectionSource } from './source-file.ts'
 import { isSpringFile, readSpringRepository, springCollection, type SpringTenant } from './spring-repository.ts'
-import { emptySettings, parseSettings, type TenantSettings } from './tenant-file.ts'
+import { emptySettings, mergedAbove, parseSettings, type TenantSettings } from './tenant-file.ts'
 import { emptyCollection, Tree, type Collections } from './tree.ts'
 import { Unmanaged } from './unmanaged.ts'
 
@@ -37,6 +38,8 @@ export interface TenantSource {
   settings?: SourceFile
   /** By collection. */
   files: Map<string, CollectionSource>
+  /** Names of the collections with one key for each nested field. */
+  merged: string[]
 }
 
 export interface LayoutOptions {
@@ -76,7 +79,7 @@ export async function readFolder (path: string, top: string, layout: LayoutOptio
   const unread = { ignored: files.filter((file) => !isRead(file) && !springFiles.has(file)), hidden, empty }
   const parts = { tree: new Tree(), sources: new Map(), unmanaged: new Unmanaged() }
   const reader = new Reader({ path, top, isSpring, ...parts, ...unread })
-  await reader.readTenant(top, directory)
+  await reader.readTenant(top, directory, await mergedAbove(path))
   if (reader.faults.length === 0) return reader.folder
   throw new ExplainedError(`nothing was written, because the files have errors:\n${reader.faults.join('\n')}`)
 }
@@ -118,13 +121,14 @@ class Reader {
     this.folder = folder
   }
 
-  async readTenant (tenant: string, { path, files, children, spring }: Directory): Promise<void> {
+  /** @param above the merged collections of the parent */
+  async readTenant (tenant: string, { path, files, children, spring }: Directory, above: string[]): Promise<void> {
     const { tree, sources, unmanaged } = this.folder
     const fault = validateTenantName(tenant)
     if (fault !== null) return this.#fail(path, `the tenant ${JSON.stringify(tenant)} ${fault}.`)
     if (sources.has(tenant)) return this.#fail(path, `${sources.get(tenant)!.path} is the same tenant. Remove one of the folders.`)
     if (unmanaged.covers(tenant)) return this.#fail(path, `the tenant ${tenant} ${contradiction}`)
-    const source: TenantSource = { path, files: new Map() }
+    const source: TenantSource = { path, files: new Map(), merged: [] }
     const collections: Collections = new Map()
     sources.set(tenant, source)
     tree.set(tenant, collections)
@@ -133,8 +137,10 @@ class Reader {
     if (settings.ring) tree.rings.add(tenant)
     unmanaged.add(tenant, settings)
     const nameOf = (stem: string): string => settings.names.get(stem) ?? nameOfStem(stem)
+    source.merged = [...above, ...settings.merged]
     for (const file of files.filter((file) => !isSettings(file))) {
-      await this.#addCollection(tenant, nameOf(stemOfFile(basename(file))), file, () => this.#read(file))
+      const name = nameOf(stemOfFile(basename(file)))
+      await this.#addCollection(tenant, name, file, () => this.#readCollection(file, source.merged.includes(name)))
     }
     if (spring !== undefined) await this.#addCollection(tenant, springCollection, path, async () => spring)
     if (spring !== undefined && children.size > 0) settings.shared.push(springCollection)
@@ -142,13 +148,17 @@ class Reader {
     for (const [stem, child] of children) {
       const name = nameOf(stem.normalize('NFC'))
       if (name.includes('/')) this.#fail(child.path, 'the name of a child tenant must not contain a slash. Use a subfolder.')
-      else await this.readTenant(`${tenant}/${name}`, child)
+      else await this.readTenant(`${tenant}/${name}`, child, source.merged)
+    }
+    for (const [at, name] of settings.merged.entries()) {
+      if ([...tree].some(([each, collections]) => isWithin(each, tenant) && collections.has(name))) continue
+      printWarning(escapeLine(`${await source.settings!.placeOf('merged', at)}: the merged collection ${JSON.stringify(name)} has no file. Check the name.`))
     }
   }
 
   async #readSettings ([path, other]: string[], source: TenantSource): Promise<TenantSettings> {
     if (other !== undefined) this.#fail(other, `the tenant also has ${path}. Remove one of the files.`)
-    const file = path === undefined ? null : await this.#read(path)
+    const file = path === undefined ? null : await this.#unlessInvalid(SourceFile.read(path, printWarning))
     if (file === null) return emptySettings()
     source.settings = file
     const { settings, faults } = await parseSettings(file)
@@ -196,9 +206,14 @@ class Reader {
     }
   }
 
-  async #read (path: string): Promise<SourceFile | null> {
+  #readCollection (path: string, isMerged: boolean): Promise<CollectionSource | null> {
+    const file = SourceFile.read(path, printWarning)
+    return this.#unlessInvalid<CollectionSource>(isMerged ? file.then(mergedSource) : file)
+  }
+
+  async #unlessInvalid<File> (file: Promise<File>): Promise<File | null> {
     try {
-      return await SourceFile.read(path, printWarning)
+      return await file
     } catch (error) {
       if (!(error instanceof ExplainedError)) throw error
       this.faults.push(error.message)

@@ -20,6 +20,8 @@ export interface TenantSettings {
   ring: boolean
   /** Names of collections. */
   shared: string[]
+  /** Names of collections with one key for each nested field, also in the folders below. */
+  merged: string[]
   /** JSON texts by collection and key pattern. */
   schemas: Map<string, Map<string, Buffer>>
   /** Names of collections and child tenants by their file names, if a file name cannot contain the name. */
@@ -30,7 +32,7 @@ export interface TenantSettings {
 const unmanagedRule = '"unmanaged" must have lists of names, such as {"tenants": ["locks"], "collections": ["flags"]}.'
 
 export function emptySettings (): TenantSettings {
-  return { ring: false, shared: [], schemas: new Map(), names: new Map() }
+  return { ring: false, shared: [], merged: [], schemas: new Map(), names: new Map() }
 }
 
 /** Returns the valid parts of a file, and an error with the line for each other part. */
@@ -71,9 +73,9 @@ export async function parseSettings (file: SourceFile): Promise<{ settings: Tena
     } else if (field === 'ring') {
       if (typeof value === 'boolean') settings.ring = value
       else faults.push([[field], '"ring" must be true or false.'])
-    } else if (field === 'shared') {
-      if (isNameList(value)) settings.shared = value
-      else faults.push([[field], '"shared" must be a list of collections, such as ["config"].'])
+    } else if (field === 'shared' || field === 'merged') {
+      if (isNameList(value)) settings[field] = field === 'merged' ? value.map((name) => name.normalize('NFC')) : value
+      else faults.push([[field], `"${field}" must be a list of collections, such as ["config"].`])
     } else if (field === 'schemas') {
       for (const [name, schemas] of membersOf(json, field)) settings.schemas.set(name, membersOf(schemas, field, name))
     } else if (field === 'names') {
@@ -82,7 +84,7 @@ export async function parseSettings (file: SourceFile): Promise<{ settings: Tena
       if (json.toString().startsWith('{')) settings.unmanaged = unmanagedOf(json)
       else faults.push([[field], unmanagedRule])
     } else {
-      faults.push([[field], `unknown field ${JSON.stringify(field)}. The fields are tenant, ring, shared, schemas, names and unmanaged.`])
+      faults.push([[field], `unknown field ${JSON.stringify(field)}. The fields are tenant, ring, shared, merged, schemas, names and unmanaged.`])
     }
   }
   for (const [name, schemas] of settings.schemas) {
@@ -107,7 +109,7 @@ function validateChildName (name: string): string | null {
 }
 
 /** Returns the members of the file. Leaves out empty fields. */
-export function renderSettings ({ tenant, ring, shared, schemas, names, unmanaged }: TenantSettings): Members {
+export function renderSettings ({ tenant, ring, shared, merged, schemas, names, unmanaged }: TenantSettings): Members {
   const lists = Object.entries(unmanaged ?? {}).filter(([, list]) => list.length > 0)
   const objectOf = (members: Array<[string, Buffer | string]>): string => (
     `{${members.map(([name, json]) => `${JSON.stringify(name)}:${json.toString()}`).join()}}`)
@@ -115,6 +117,7 @@ export function renderSettings ({ tenant, ring, shared, schemas, names, unmanage
     tenant: JSON.stringify(tenant ?? ''),
     ring: String(ring),
     shared: JSON.stringify(shared),
+    merged: JSON.stringify(merged),
     schemas: objectOf([...schemas].map(([name, patterns]) => [name, objectOf([...patterns])])),
     names: JSON.stringify(Object.fromEntries(names)),
     unmanaged: JSON.stringify(Object.fromEntries(lists)),
@@ -132,6 +135,15 @@ export async function intendedTenant (folder: string): Promise<string | undefine
   if (parent === undefined) return undefined
   const stem = basename(path).normalize('NFC')
   return `${parent}/${(await settingsIn(dirname(path))).names.get(stem) ?? nameOfStem(stem)}`
+}
+
+/** Returns the field `merged` of the folders above this one, so that a subfolder alone gives the same keys. */
+export async function mergedAbove (folder: string): Promise<string[]> {
+  const path = resolve(folder)
+  // The caller reports the errors of the folder itself.
+  const { tenant } = await settingsIn(path).catch(emptySettings)
+  if (tenant?.includes('/') === false || path === dirname(path)) return []
+  return [...await mergedAbove(dirname(path)), ...(await settingsIn(dirname(path))).merged]
 }
 
 async function settingsIn (folder: string): Promise<TenantSettings> {

@@ -1,10 +1,12 @@
 import { basename, join } from 'node:path'
 import { groupBy } from '../../../lib/group-by.ts'
 import { parentOf } from '../../../model/names.ts'
+import { nameOf as nameOfItem } from '../api/item.ts'
 import { isTemporary } from '../terminal/expiry.ts'
 import { nameOfStem, stemOfFile, stemsOf, tenantStem } from './file-names.ts'
+import { fieldsOfKeys, keysOfFields } from './merged-file.ts'
 import type { Members, OldFile } from './old-file.ts'
-import type { OldTenant } from './old-folder.ts'
+import { isMergedIn, type OldTenant } from './old-folder.ts'
 import { emptySettings, renderSettings, type TenantSettings } from './tenant-file.ts'
 import type { Collection, Collections, Tree } from './tree.ts'
 
@@ -14,17 +16,21 @@ export interface WantedFile {
   /** Those of the old file come first, in its order. */
   members: Members
   old: OldFile | undefined
+  /** The keys of a merged collection that the file gives in another form, such as an object that `put` has stored. */
+  reshaped?: string[]
 }
 
 /**
  * Returns the files of a tree. Existing files and folders keep their names.
  *
  * @param existing the files and folders that stay, by tenant
- * @param namesTop true if the top folder must name its tenant
+ * @param options.namesTop true if the top folder must name its tenant
+ * @param options.above the result of `mergedAbove`
  */
-export function * wantedFiles (
-  folder: string, tree: Tree, existing: Map<string, OldTenant>, namesTop: boolean
-): Generator<WantedFile> {
+export async function * wantedFiles (
+  folder: string, tree: Tree, existing: Map<string, OldTenant>,
+  { namesTop, above }: { namesTop: boolean, above: string[] }
+): AsyncGenerator<WantedFile> {
   const [top, ...descendants] = [...tree.keys()] as [string, ...string[]]
   const children = groupBy(descendants, parentOf)
   const oldChildren = groupBy([...existing].filter(([tenant]) => tenant !== top), ([tenant]) => parentOf(tenant))
@@ -50,9 +56,17 @@ export function * wantedFiles (
     }
     for (const [name, collection] of collections) {
       const file = old?.files.get(name)
-      yield { stem: join(path, files.get(name)!), members: valuesOf(collection, file?.members), old: file }
+      const members = valuesOf(collection, await file?.readKeys())
+      const wanted = { stem: join(path, files.get(name)!), members, old: file }
+      yield isMergedIn(existing, above, tenant, name) ? await nested(wanted, nameOfItem(tenant, name)) : wanted
     }
   }
+}
+
+async function nested ({ stem, members: keys, old }: WantedFile, collectionName: string): Promise<WantedFile> {
+  const members = fieldsOfKeys(keys, old?.members, collectionName)
+  const again = await keysOfFields(members, stem)
+  return { stem, members, old, reshaped: [...keys.keys()].filter((key) => !again.has(key)) }
 }
 
 type Stem = [name: string, stem: string]

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { mkdir, rename, rm, rmdir, stat, writeFile } from 'node:fs/promises'
 import { dirname, extname, join, relative, resolve } from 'node:path'
-import { countText } from '../../../lib/amounts.ts'
+import { countText, shortList } from '../../../lib/amounts.ts'
 import { copyAccess, newDraft } from '../../../lib/disk/draft.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
@@ -14,7 +14,7 @@ import { writeNewFolder, type FolderFile } from '../files/write-files.ts'
 import { isTracked } from './git-copy.ts'
 import { membersOf, type Members, type OldFile } from './old-file.ts'
 import { readOldFolder, type OldTenant } from './old-folder.ts'
-import { intendedTenant } from './tenant-file.ts'
+import { intendedTenant, mergedAbove } from './tenant-file.ts'
 import { isSameJson, type Tree } from './tree.ts'
 import { Unmanaged } from './unmanaged.ts'
 import { wantedFiles, type WantedFile } from './wanted-files.ts'
@@ -39,7 +39,8 @@ export async function writeFolder (
 ): Promise<WrittenFolder> {
   const [top] = [...tree.keys()] as [string]
   const isNew = !existsSync(folder)
-  const existing = isNew ? new Map<string, OldTenant>() : await readOldFolder(folder, top)
+  const above = await mergedAbove(folder)
+  const existing = isNew ? new Map<string, OldTenant>() : await readOldFolder(folder, top, above)
   const unmanaged = new Unmanaged()
   for (const tenant of new Set([...tree.keys(), ...existing.keys()])) {
     unmanaged.add(tenant, { ...existing.get(tenant)?.settings, ring: tree.rings.has(tenant) })
@@ -47,7 +48,10 @@ export async function writeFolder (
   const saved = unmanaged.omitFrom(tree)
   const update = new Update(send, folder, format)
   await update.removeStale(existing, saved, unmanaged)
-  for (const file of wantedFiles(folder, saved, existing, await intendedTenant(folder) !== top)) await update.add(file)
+  const namesTop = await intendedTenant(folder) !== top
+  // A new top-level tenant has no parent whose settings could apply.
+  const layout = { namesTop, above: namesTop && !top.includes('/') ? [] : above }
+  for await (const file of wantedFiles(folder, saved, existing, layout)) await update.add(file)
   if (update.faults.length > 0) {
     throw new ExplainedError('nothing was written, because the export would destroy work that Git does not have:\n' +
       `${update.faults.map(escapeLine).join('\n')}\nCommit these files, or move them out of the folder. Then export again.`)
@@ -101,7 +105,10 @@ class Update {
     return isRecoverable
   }
 
-  async add ({ stem, members, old }: WantedFile): Promise<void> {
+  async add ({ stem, members, old, reshaped = [] }: WantedFile): Promise<void> {
+    if (reshaped.length > 0) {
+      this.warnings.push(`${old?.path ?? stem} has one key for each nested field, so the next \`apply --delete\` replaces these keys: ${shortList(reshaped)}`)
+    }
     if (old === undefined) {
       this.writes.push({ ...await render(stem, members, [`.${this.#format}`]), old })
     } else if (!isSameMembers(old.members, members)) {

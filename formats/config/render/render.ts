@@ -1,9 +1,9 @@
 import { indentJson } from '../../../model/json/json-text.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { isTextFile, pathOfKey } from '../file-names.ts'
-import { nest } from '../parse/dotted-keys.ts'
+import { nest, type FlatValue } from '../parse/dotted-keys.ts'
 import type { Format } from '../parse/format.ts'
-import { jsonOf, treeOf, type Members, type Tree } from '../parse/tree.ts'
+import { jsonOf, treeOf, type Members } from '../parse/tree.ts'
 import { renderVariable } from './env.ts'
 import { renderProperty } from './properties.ts'
 import { renderToml } from './toml.ts'
@@ -12,6 +12,8 @@ interface Value {
   key: string
   /** JSON text without white space, as a string or a Buffer. */
   data: { toString: () => string }
+  /** The ancestor that shares the value. */
+  from?: string | undefined
 }
 
 type Values = AsyncIterable<Value> | Iterable<Value>
@@ -19,6 +21,8 @@ type Values = AsyncIterable<Value> | Iterable<Value>
 export interface FileStyle {
   /** Makes nested objects from dotted keys. */
   nest?: boolean | undefined
+  /** With `nest`: leaves out the fields that are null. */
+  omitNull?: boolean | undefined
   /** Receives a warning for each value that some reader gets with another type, or not at all. */
   warn: (warning: string) => void
 }
@@ -37,9 +41,9 @@ export interface FolderStyle {
  * @throws ExplainedError if the format cannot represent a key or a value exactly
  */
 export async function * renderFile (flat: Values, format: Format, style: FileStyle): AsyncGenerator<string> {
-  const values = style.nest === true ? await nested(flat) : flat
+  const values = style.nest === true ? await nested(flat, style) : flat
   if (format === 'toml') {
-    const members = await membersOf(values, treeOf)
+    const members = await membersOf(values)
     yield explained(() => renderToml(members))
     return
   }
@@ -88,15 +92,15 @@ async function rendererOf (
   }
 }
 
-async function nested (values: Values): Promise<Value[]> {
-  // The values are not parsed, so that their text stays the same.
-  const members = await membersOf(values, (json) => json)
-  return [...explained(() => nest(members))].map(([key, tree]) => ({ key, data: jsonOf(tree) }))
+async function nested (values: Values, { omitNull }: FileStyle): Promise<Value[]> {
+  const flat: FlatValue[] = []
+  for await (const { key, data, from } of values) flat.push({ key, json: data.toString(), from })
+  return [...explained(() => nest(flat, omitNull))].map(([key, tree]) => ({ key, data: jsonOf(tree) }))
 }
 
-async function membersOf (values: Values, parse: (json: string) => Tree): Promise<Members> {
+async function membersOf (values: Values): Promise<Members> {
   const members: Members = new Map()
-  for await (const { key, data } of values) members.set(key, explained(() => parse(data.toString()), `${JSON.stringify(key)}: `))
+  for await (const { key, data } of values) members.set(key, explained(() => treeOf(data.toString()), `${JSON.stringify(key)}: `))
   return members
 }
 

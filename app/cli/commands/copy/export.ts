@@ -15,6 +15,7 @@ import { PendingChanges } from '../../api/pending-changes.ts'
 import { isStandardOutput } from '../../files/standard-output.ts'
 import { callOf, openStreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
+import { addNestOptions, type NestOptions } from '../../options/nest-options.ts'
 import { collectionArgument } from '../../options/arguments.ts'
 import { throwPathFailure } from '../../failures/path-failure.ts'
 import { momentOption } from '../../options/moment.ts'
@@ -24,12 +25,11 @@ import { readTree, type Collection, type Tree } from '../../tree/tree.ts'
 import { writeFolder } from '../../tree/write-folder.ts'
 import { Opener, unsealOption, warnIfPublic, type UnsealOptions } from '../../sealing/opener.ts'
 
-interface Options extends UnsealOptions {
+interface Options extends UnsealOptions, NestOptions {
   url: string
   format: 'json' | 'yaml'
   at?: Moment
   own?: true
-  nest?: true
   text?: true
   tree?: true
 }
@@ -46,9 +46,9 @@ export default function exportFiles (command: Command): void {
     .argument('<path>', `A new folder with one file for each key, a ${extensions} file for all keys, or - for standard output`)
     .addOption(new Option('--format <format>', 'Format of the files in a folder, or of standard output').choices(['json', 'yaml']).default('json'))
     .option('--text', 'In a folder, write each string as a text file with the name of its key')
-    .option('--nest', 'In a single file, make nested objects from dotted keys, such as db.port')
+  addNestOptions(command)
     .addOption(new Option('--tree', 'Save the own values, sharing and schemas of a tenant and its child tenants. In an existing folder, changes only what differs. ' +
-      'The default format is YAML.').conflicts(['text', 'nest']))
+      'The default format is YAML.').conflicts(['text', 'nest', 'omitNull']))
     .addOption(momentOption('--at <time>', 'Save the values at an earlier revision or time'))
     .addOption(ownOption())
     .addOption(unsealOption().conflicts('tree'))

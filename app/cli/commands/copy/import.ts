@@ -8,12 +8,14 @@ import { addFileOptions, openFiles, type FileOptions } from '../../files/read-fi
 import type { Target } from '../../api/target.ts'
 import { openCall } from '../../api/call.ts'
 import { warnIfTenant } from '../../api/place.ts'
-import type { Source } from '../../api/item.ts'
+import type { Source, Value } from '../../api/item.ts'
 import { collectionArgument } from '../../options/arguments.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { addSealOptions, sealSource, type SealOptions } from '../../sealing/seal-source.ts'
 import { isSubmitted } from '../../api/post-write.ts'
+import { printFindings } from '../../sealing/check-values.ts'
+import { checkOverrides } from '../../tree/check-overrides.ts'
 import { addSubmitOptions, finishSubmission } from '../../writes/submission.ts'
 
 type Options = ApplyOptions & FileOptions & SealOptions & WaitOptions
@@ -46,6 +48,9 @@ async function run (path: string, target: Target, options: Options): Promise<voi
     await assertCanWait(options, target.tenant)
     const otherValues = new Map<string, number>()
     const sealed = await sealSource(source, target, options)
+    const values: Value[] = []
+    for await (const { value } of sealed()) if (value !== undefined) values.push(value)
+    printFindings(await checkOverrides(options.url, target, values))
     const written = await apply(sealed, { ...options, onKey: (key, revision) => otherValues.set(key, revision) })
     if (isSubmitted(written)) await finishSubmission(written, options)
     else await waitForConsumers(options, { ...target, ...written, otherValues })

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs'
+import { stderr } from 'node:process'
 import { Option, type Command } from 'commander'
 import { addWaitOptions } from '../../writes/wait.ts'
 import { ifLockOption } from '../../writes/if-lock.ts'
@@ -13,6 +14,11 @@ import { readJson, readText } from '../../files/value-input.ts'
 import { recipientsOption, type RecipientOptions } from '../../sealing/recipients.ts'
 import { sealInput } from '../../sealing/seal-input.ts'
 import { checkPut } from '../../sealing/check-put.ts'
+import { openStreamCall } from '../../api/call.ts'
+import { findEffective, isTopLevel } from '../../api/inheritance.ts'
+import { isObject } from '../../tree/dropped-fields.ts'
+import { printFindings } from '../../sealing/check-values.ts'
+import { checkOverrides } from '../../tree/check-overrides.ts'
 import { isSubmission } from '../../api/post-write.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
 import { withRollout } from '../../api/with-rollout.ts'
@@ -68,11 +74,20 @@ async function run (
     ? await sealInput(target, key, argument, options)
     : await readPlain(key, argument, options, command)
   await checkPut(options.url, target, key, data)
+  if (stderr.isTTY && isObject(data) && await isOverride(target, key, options)) {
+    printFindings(await checkOverrides(options.url, target, [{ key, data }]))
+  }
   await hintAtSimilarKey(target, key, options)
   await withRollout(options, async (options) => {
     if (options.dryRun ?? isSubmission(options)) await warnAboutTemporaryValue(target, key, options)
     await putValue(target, key, data, options)
   })
+}
+
+/** One small request, so that other writes need no snapshot of the collection. */
+async function isOverride (target: Target, key: string, { url }: Options): Promise<boolean> {
+  if (isTopLevel(target.tenant)) return false
+  return (await findEffective(await openStreamCall(url), target, key))?.from !== undefined
 }
 
 async function readPlain (

@@ -200,7 +200,11 @@ export class Subscription {
 
   #valuesIn ({ collections }: View): KeyValue[] | null {
     const found = collections.get(this.#target.collection)
-    return found === undefined ? null : [...found.keys()].map((key) => ({ key, data: found.entry(key)!.text }))
+    if (found === undefined) return null
+    return [...found.keys()].map((key) => {
+      const { text, from } = found.entry(key)!
+      return { key, data: text, from }
+    })
   }
 }
 

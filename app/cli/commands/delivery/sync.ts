@@ -5,6 +5,7 @@ import type { Format } from '../../../../formats/config/parse/format.ts'
 import { renderFile, renderFolder } from '../../../../formats/config/render/render.ts'
 import { collectionArgument } from '../../options/arguments.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
+import { addNestOptions, type NestOptions } from '../../options/nest-options.ts'
 import { durationOption } from '../../options/duration.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { extensions } from '../../files/format.ts'
@@ -23,9 +24,8 @@ import { variableText } from './variables.ts'
 import { Opener, type KeyValue } from '../../sealing/opener.ts'
 import { renderOpened } from './opened-files.ts'
 
-interface Options extends SubscriptionOptions, Scripts {
+interface Options extends SubscriptionOptions, Scripts, NestOptions {
   format: 'json' | 'yaml'
-  nest?: true
   flagd?: true
   text?: boolean
   repair: boolean
@@ -45,8 +45,8 @@ export default function sync (command: Command): void {
     .addOption(new Option('--format <format>', 'Format of the files in a folder').choices(['json', 'yaml']).default('json'))
     .option('--text', 'In a folder, write each string as a text file with the name of its key (default)')
     .option('--no-text', 'In a folder, also write strings in the format of --format')
-    .option('--nest', 'In a single file, make nested objects from dotted keys, such as db.port')
-    .addOption(new Option('--flagd', 'Check each key as a feature flag, and write a .json file for the flagd providers of OpenFeature').conflicts('nest'))
+  addNestOptions(command)
+    .addOption(new Option('--flagd', 'Check each key as a feature flag, and write a .json file for the flagd providers of OpenFeature').conflicts(['nest', 'omitNull']))
   addSubscriptionOptions(command, 'the name of the collection')
     .action(run)
     .addHelpText('after', `
@@ -93,10 +93,10 @@ async function renderToFolder (values: KeyValue[], { format, text }: Options): P
   return files
 }
 
-async function renderToFile (values: KeyValue[], format: Format, { nest, flagd }: Options): Promise<Files> {
+async function renderToFile (values: KeyValue[], format: Format, { nest, omitNull, flagd }: Options): Promise<Files> {
   if (flagd) values = flagFileOf(values)
   if (format === 'env') values = values.map(({ key, data }) => ({ key, data: JSON.stringify(variableText(data)) }))
   let content = ''
-  for await (const part of renderFile(values, format, { nest, warn: printWarning })) content += part
+  for await (const part of renderFile(values, format, { nest, omitNull, warn: printWarning })) content += part
   return new Map([['', Buffer.from(content)]])
 }
