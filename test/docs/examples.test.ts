@@ -82,7 +82,12 @@ const pages: Page[] = [
   { path: 'docs/operating/old-value.md', tokens: [], setup: rejectedWrite },
   { path: 'docs/start/environments.md', tokens: [] },
   { path: 'docs/operating/secrets.md', tokens: [], end: 'Remove a secret that was stored by mistake' },
-  { path: 'docs/operating/secrets.md', tokens: [], section: 'Remove a secret that was stored by mistake' },
+  {
+    path: 'docs/operating/secrets.md',
+    tokens: [],
+    section: 'Remove a secret that was stored by mistake',
+    setup: ['export CHANGEWELL_TOKEN=$(changewell auth enable)'],
+  },
   { path: 'docs/start/roll-out.md', tokens: [] },
   {
     path: 'docs/start/staged-rollouts.md', tokens: [], needs: ['prometheus'], saved: ['app.mjs', 'prometheus.yml'], ports: [8081, 8082, 9090],
