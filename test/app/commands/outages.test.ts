@@ -25,15 +25,15 @@ t.test('fails if the only node is frozen, and otherwise uses the next node', asy
   const [{ url, child }, other] = await Promise.all([startNodeProcess(t), startNodeWithCollection(t)])
   const directory = tempDir(t)
   child.kill('SIGSTOP')
-  const [get, backup, put, movedPut] = await Promise.all([
+  const [get, backup, write, movedPut] = await Promise.all([
     run(t, ['get', 'acme/settings', 'k', '--url', url]),
     run(t, ['backup', join(directory, 'file'), '--url', url]),
-    run(t, ['put', 'acme/settings', 'k', '1', '--url', url]),
+    run(t, ['tenants', 'create', 'other', '--url', url]),
     run(t, ['put', 'acme/settings', 'k', '1', '--url', `${url},${other.url}`]),
   ])
   matches(t, [get, backup], Array(2).fill({ code: 1, stdout: '', stderr: /has not sent any data for too long\)\. Set --url to a running node\.\n$/ }))
   t.strictSame(readdirSync(directory), [])
-  matches(t, put, { code: 1, stderr: /has stopped responding\. It may still apply the write\./ })
+  matches(t, write, { code: 1, stderr: /has stopped responding\. It may still apply the write\./ })
   t.strictSame(movedPut, { code: 0, stdout: 'revision 3\n', stderr: '' })
 })
 
@@ -90,7 +90,7 @@ t.test('does not repeat a write that the first node may have applied', async (t)
   for (const [listener, stderr] of failures) {
     const server = createServer((request, response) => request.url === '/livez' ? response.end() : listener(request, response))
     const settings = { CHANGEWELL_URL: `${await listen(t, server)},${other.url}` }
-    matches(t, await run(t, ['put', 'acme/settings', 'k', '1'], settings), { code: 1, stderr })
+    matches(t, await run(t, ['tenants', 'create', 'other'], settings), { code: 1, stderr })
     t.strictSame(await run(t, ['collections', 'acme'], settings), { code: 0, stdout: 'settings\n', stderr: '' }, 'repeats a read')
   }
   t.equal(other.app.database.revision, 2)
