@@ -450,8 +450,8 @@ export const errors: ErrorTable = {
   MARK_CHANGED: {
     status: 412,
     title: 'Mark changed',
-    detail: ({ tenant }) => `Another folder was applied to ${quoted(tenant)} since the mark was read. Nothing was written. ` +
-      'Read the mark and the data again, and make a new plan.',
+    detail: ({ tenant }) => `Another folder was applied to ${quoted(tenant)} since the plan was made. Nothing was written. ` +
+      'Apply the folder again.',
     example: { tenant: 'acme' },
   },
   MARK_LIMIT_REACHED: {

@@ -19,7 +19,7 @@ function versionFor (draft: CommandDraft): number {
   // Only `VersionRaiser` can raise the version, because it does not pass this check.
   if (draft.kind === 'cluster-version') return draft.version
   if (draft.kind === 'guard' || (draft.kind === 'write' && concernsGuards(draft))) return 4
-  if (storesPeople(draft) || 'mark' in draft) return 4
+  if (storesPeople(draft) || storesMark(draft)) return 4
   if (draft.kind === 'proposal-erase') return 4
   if (draft.kind === 'write' && draft.attribution?.review?.commit !== undefined) return 4
   if (draft.kind === 'settings' && draft.expectedHash !== undefined) return 4
@@ -49,6 +49,10 @@ function usesVersion4 ({ rollout }: { rollout?: Rollout }): boolean {
 
 function concernsGuards ({ repair, isBlind, attribution }: WriteDraft): boolean {
   return (repair ?? isBlind ?? attribution?.review?.emergency ?? attribution?.review?.skippedBy) !== undefined
+}
+
+function storesMark (draft: CommandDraft): boolean {
+  return draft.kind === 'write' && ('mark' in draft || (draft.step !== undefined && 'content' in draft.step && 'mark' in draft.step.content))
 }
 
 function storesPeople (draft: CommandDraft): boolean {

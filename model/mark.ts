@@ -1,10 +1,7 @@
 /* A mark remembers which folder `changewell apply` has brought to a tenant. See docs/internals/marks.md. */
 
-/**
- * Each way to apply has its own mark. Otherwise, a local folder, or a caller that may only propose, could decide which
- * values the next merge replaces.
- */
-export const markKinds = ['git', 'proposed', 'folder'] as const
+/** A folder without Git has its own mark. Otherwise, it could decide which values the next merge replaces. */
+export const markKinds = ['git', 'folder'] as const
 
 export interface MarkName {
   /** A name, because the mark also remembers a tenant that was deleted, or that a rollout has not created yet. */
@@ -40,10 +37,6 @@ export interface MarkRecord extends MarkName {
   /** The identity for whose share the mark counts. */
   owner: string
   contentBytes: number
-}
-
-export function roleForMark (kind: MarkName['kind']): 'write' | 'propose' {
-  return kind === 'proposed' ? 'propose' : 'write'
 }
 
 /** The state machine uses these limits, so a change needs a new cluster version. */

@@ -3,6 +3,7 @@
  * See docs/internals/proposals.md. The type `Proposal` is something else: a command on its way to the Raft log.
  * Times are in milliseconds since 1970.
  */
+import type { MarkChange } from './mark.ts'
 import type { AccessCheck, Attribution, Review, Sponsor } from './access.ts'
 import { commitFields, type CommitFields } from './commit.ts'
 import type { Compare, ExpectedCollection, ExpectedTenantName, Operation } from './operation.ts'
@@ -114,6 +115,8 @@ export interface ProposalContent {
   expectedCollections: ExpectedCollection[]
   skipsSchemas?: true
   isErased?: true
+  /** The approval replaces the mark. Needs cluster version 4. */
+  mark?: MarkChange
 }
 
 export interface Creation {

@@ -5,6 +5,7 @@
 import { count, shortList } from '../lib/amounts.ts'
 import { hasInvisible } from '../lib/escape-controls.ts'
 import { groupBy } from '../lib/group-by.ts'
+import { erasedText } from '../model/proposal-record.ts'
 import type { ReviewNote } from '../model/review-note.ts'
 import { valueFaultOf, type ValueFault } from '../model/sealed/faults.ts'
 import { hiddenText, isSealed, shownValue } from '../model/sealed/format.ts'
@@ -41,7 +42,7 @@ export function reviewWarnings (proposal: Proposal, effects: Effects = {}): stri
   const { changes, skipsSchemas } = proposal
   const { notes = [], differences = [], notesTruncated, differencesTruncated } = effects
   const puts = changes.filter(({ type, key }) => type === 'put' && key !== undefined)
-  const faults = puts.flatMap(({ tenant, collection = '', key = '', data = '', before, inherited }): Finding[] => {
+  const faults = puts.filter(({ data }) => data !== JSON.stringify(erasedText)).flatMap(({ tenant, collection = '', key = '', data = '', before, inherited }): Finding[] => {
     const type = valueFaultOf({ collection, key }, data, before ?? inherited)
     return type === null ? [] : [{ type, tenant, collection, key }]
   })

@@ -24,7 +24,7 @@ const fieldTexts: Record<FieldFault, string> = {
 }
 
 const texts: Record<ValueFault, string> = {
-  plain: 'these values look like secrets, and stay in the history as plain text: %. To encrypt a value, use put --seal or import --seal.',
+  plain: 'these values look like secrets, and stay in the history as plain text: %. To encrypt a value, use put --seal or import --seal, or changewell seal for a file.',
   'private-key': 'these values contain a private key: %. Move the key file elsewhere, or seal it.',
   opened: 'plain text replaces these sealed values: %. To encrypt a value, use put --seal.',
   nested: 'these values contain a sealed value, which no reader opens: %. Give the secret its own key, or seal the whole value.',

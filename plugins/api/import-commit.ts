@@ -5,16 +5,23 @@ import {
 } from '../../model/commit.ts'
 import { checkFault } from '../http/checks.ts'
 
+const example = {
+  id: '9fceb02d0ae598e95dc970b74767f19372d61af8', url: 'https://github.com/acme/config/commit/9fceb02d0ae598e95dc970b74767f19372d61af8',
+}
+
 export const statedCommit = Type.Optional(Type.Object({
-  id: Type.String({ description: 'The full id: 40 or 64 hex digits.', limits: () => ({ pattern: commitIdPattern.source }) }),
+  id: Type.String({
+    description: 'The full id: 40 or 64 hex digits.', examples: [example.id], limits: () => ({ pattern: commitIdPattern.source }),
+  }),
   url: Type.Optional(Type.String({
     description: 'The web page of the commit: an http or https URL without credentials.',
+    examples: [example.url],
     limits: () => ({ maxLength: commitUrlCharactersMax, pattern: commitUrlPattern.source }),
   })),
 }, {
   additionalProperties: false,
   description: 'The Git commit that the changes come from. Each change records it, and also `confirmedRef` if the JWT of the caller names the same commit. Requires cluster version 4.',
-  examples: [{ id: '9fceb02d0ae598e95dc970b74767f19372d61af8', url: 'https://github.com/acme/config/commit/9fceb02d0ae598e95dc970b74767f19372d61af8' }],
+  examples: [example],
 }))
 
 /** @throws Problem INVALID_FIELD */

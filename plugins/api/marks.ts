@@ -3,20 +3,20 @@ import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../lib/schema-type.ts'
 import { assertClusterVersion } from '../../model/cluster-version.ts'
-import { joinParts, markKinds, markLimits, markPartBytes, roleForMark } from '../../model/mark.ts'
+import { joinParts, markKinds, markLimits, markPartBytes } from '../../model/mark.ts'
 import { isDecimal, validateReference } from '../../model/names.ts'
 import { readMark } from '../../storage/read/marks.ts'
 import { checkFault } from '../http/checks.ts'
 import { problems, tenantParams } from '../http/route-schemas.ts'
 
 const kind = Type.Enum([...markKinds], {
-  description: 'The way of applying: `git` for `--git`, `proposed` for `--git --propose`, and `folder` without `--git`.',
+  description: 'The way of applying: `git` with `--git`, and `folder` without it.',
   examples: ['git'],
 })
 
 const replacement = {
   ifVersion: Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description: 'The version that the mark must have.' }),
-  parts: Type.Array(Type.String({ maxLength: markPartBytes, pattern: '^[A-Za-z0-9+/=]*$' }), {
+  parts: Type.Array(Type.String({ maxLength: markPartBytes, pattern: '^[A-Za-z0-9+/=]*$', examples: ['H4sI'] }), {
     maxItems: markLimits.contentBytes / markPartBytes, description: 'The content in Base64. The node joins the parts, and does not interpret them.',
   }),
 }
@@ -24,8 +24,8 @@ const replacement = {
 /** The member of `POST /imports`. */
 export const markChange = Type.Object({ tenant: tenantParams('acme').properties.tenant, kind, ...replacement }, {
   additionalProperties: false,
-  description: 'Replaces the mark of the tenant with this name in the same step, also if the request starts a rollout or a proposal. ' +
-    'A dry run ignores it. See `PUT /tenants/{tenant}/marks/{kind}`.',
+  description: 'Replaces the mark of the tenant with this name in the same step, also if the request starts a rollout. ' +
+    'A proposal replaces it when it is approved. A dry run ignores it. See `PUT /tenants/{tenant}/marks/{kind}`.',
 })
 
 const version = Type.Integer({ minimum: 0, description: 'Counts the replacements of the mark.' })
@@ -63,12 +63,12 @@ async function marks (instance: FastifyInstance): Promise<void> {
   })
 
   app.put('/tenants/:tenant/marks/:kind', {
-    config: { role: 'any' },
+    config: { role: 'write', tenant: 'path' },
     bodyLimit: markLimits.contentBytes + 1024,
     schema: {
       operationId: 'replaceMark',
       summary: 'Replace a mark',
-      description: `Changes no data. Requires the role \`write\`, or \`propose\` for the kind \`proposed\`. ${requirements}`,
+      description: `Changes no data. ${requirements}`,
       tags: ['changes'],
       params,
       querystring,
@@ -77,7 +77,6 @@ async function marks (instance: FastifyInstance): Promise<void> {
     },
   }, async (request, reply) => {
     const { params: { tenant, kind }, body } = request
-    app.access.of(request).assert(roleForMark(kind), tenant)
     await raft.readBarrier()
     const mark = joinParts({ tenant: nameOf(tenant), kind, ...body })
     return await app.write(request, reply, { then: [], mark }, () => ({ version: body.ifVersion + 1 })) as { version: number }

@@ -120,7 +120,8 @@ async function applyingWrite (
   const content = await readProposalContent(database.store, id)
   // The leader may not have noticed this yet.
   if (await findInheritedConflict(database, content) !== null) throw new Problem('PLAN_OUTDATED', { revision: database.revision })
-  if (rollout === undefined) return finalWrite(record, content, transition)
+  const marked = content.mark && { mark: content.mark }
+  if (rollout === undefined) return { ...finalWrite(record, content, transition), ...marked }
   if (record.state !== 'open') {
     const write = finalWrite(record, content, { ...transition, rollout: finishedRollout(database, rollout) })
     if (database.clusterVersion >= 4) write.attribution!.review!.skippedBy = decided.event!.identity ?? 'anonymous'
@@ -128,7 +129,7 @@ async function applyingWrite (
   }
   await assertCanStart(app, request, record, content, transition)
   const started = { ...rollout, clusterId: database.clusterId! }
-  return conditionalWrite(record, content, { ...transition, state: 'running', rollout: started }, [])
+  return { ...conditionalWrite(record, content, { ...transition, state: 'running', rollout: started }, []), ...marked }
 }
 
 /** The write that starts a rollout has no operations, so the leader would check nothing. */

@@ -15,7 +15,7 @@ export type Transition = Omit<Update, 'id' | 'version'>
 export const conflictCodes: readonly ProblemCode[] = [
   'PRECONDITION_FAILED', 'PLAN_OUTDATED', 'TENANT_RENAMED', 'TENANT_NOT_FOUND', 'TENANT_EXISTS', 'TENANT_NOT_EMPTY',
   'COLLECTION_NOT_FOUND', 'COLLECTION_EXISTS', 'COLLECTION_NOT_EMPTY', 'KEY_NOT_FOUND', 'SCHEMA_NOT_FOUND',
-  'STAGES_REQUIRED',
+  'STAGES_REQUIRED', 'MARK_CHANGED',
 ]
 
 /**

@@ -1,4 +1,4 @@
-import { hash } from 'node:crypto'
+import { createHash, hash } from 'node:crypto'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { commitOf } from '../../model/commit.ts'
 import { isDecimal } from '../../model/names.ts'
@@ -70,7 +70,10 @@ export async function submit (
   if (!allowsReaders) assertScope(access, role, scope)
   const text = Buffer.from(JSON.stringify(content))
   if (text.length > proposalLimits.contentBytes) throw contentTooLarge()
-  const plan = hash('sha256', text, 'base64url').slice(0, 16)
+  // A caller that needs an approval must not decide what the next merge replaces.
+  const { mark, ...withoutMark } = prepared
+  const deferred = needsApproval ? mark : undefined
+  const plan = createHash('sha256').update(text).update(String(deferred?.ifVersion ?? '')).digest('base64url').slice(0, 16)
   const skipped = await app.tryWrite(request, { ...write, planBytes: text.length + (write.planBytes ?? 0) })
   // A renewal must end the proposal that it replaces. A second rollout with explicit stages is a conflict.
   const canJoin = needsApproval ? replaces === undefined : !stages?.length
@@ -100,13 +103,15 @@ export async function submit (
     tenants,
     scope,
     changeCount: content.changes.length,
-    contentBytes: text.length,
+    contentBytes: text.length + (deferred?.content.length ?? 0),
     plan,
     ...rollout !== undefined && { rollout },
   }
   const forecast = rollout && await forecastFor(request, content, rollout)
   if (dryRun) return { ...proposal, ...skipped, forecast }
-  const creation = creationWrite(prepared, { proposal, content, ...replaces && { replaces } })
+  const creation = creationWrite(deferred === undefined ? prepared : withoutMark, {
+    proposal, content: { ...content, ...deferred && { mark: deferred } }, ...replaces && { replaces },
+  })
   async function store (): Promise<number> {
     const origin = { requestId: request.id, traceparent: request.traceparent ?? undefined }
     const outcome = await raft.propose(creation, origin)

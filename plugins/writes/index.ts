@@ -7,7 +7,7 @@ import { invalidField, Problem, type OperationPlace } from '../../model/problem.
 import { versionRefusal } from '../../model/cluster-version.ts'
 import { encodeDraft } from '../../model/command.ts'
 import { recordedCommit, type StatedCommit } from '../../model/commit.ts'
-import { roleForMark, type MarkChange } from '../../model/mark.ts'
+import type { MarkChange } from '../../model/mark.ts'
 import type { ProposalRecord } from '../../model/proposal-record.ts'
 import { guardLimits } from '../../model/protection.ts'
 import type {
@@ -133,7 +133,7 @@ async function writes (app: FastifyInstance): Promise<void> {
     assertPermissions(access, { compare, then, else: otherwise ?? [], role }, at, dryRunRights)
     if (mark !== undefined) {
       checkFault(validateTenantName(mark.tenant), '/mark/tenant')
-      access.assert(roleForMark(mark.kind), mark.tenant, '/mark')
+      access.assert(role, mark.tenant, '/mark')
     }
     if (!supportsConditions) rejectConditions(request)
     const { isLow, freeBytes, neededBytes } = app.diskSpace

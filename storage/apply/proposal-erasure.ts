@@ -51,7 +51,8 @@ function withoutTexts (record: ProposalRecord): ProposalRecord {
   }
 }
 
-function withoutValues (content: ProposalContent): ProposalContent {
+/** A mark has hashes of the values. */
+function withoutValues ({ mark, ...content }: ProposalContent): ProposalContent {
   return { ...content, changes: content.changes.map(withoutValue), isErased: true }
 }
 

@@ -189,7 +189,6 @@ const table: Record<string, Case[]> = {
   'PUT /tenants/:tenant/freeze': [{ allowed: writesAcme, url: `${acme}/freeze`, body: { reason: 'r' } }],
   'DELETE /tenants/:tenant/freeze': [{ allowed: writesAcme, url: `${acme}/freeze` }],
 
-  // test/tree/marks.test.ts checks the role `propose`.
   'GET /tenants/:tenant/marks/:kind': [{ allowed: readsAcme, url: `${acme}/marks/git` }],
   'PUT /tenants/:tenant/marks/:kind': [{ allowed: writesAcme, url: `${acme}/marks/git`, body: { ifVersion: 99, parts: [] } }],
 

@@ -1,12 +1,16 @@
 /* `apply --git` with real repositories. git-model.test.ts covers the sequences of jobs and repairs. */
 import assert from 'node:assert/strict'
-import { rmSync } from 'node:fs'
+import { hash } from 'node:crypto'
+import { mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
+import { gunzipSync } from 'node:zlib'
 import t, { type Test } from 'tap'
 import { run } from '../app/command.ts'
 import { startTeam } from '../proposals/team.ts'
+import { Instance } from '../rollouts/fleet.ts'
 import { containing, matches } from '../support/matches.ts'
 import { tempDir } from '../support/temp-dir.ts'
+import { waitFor } from '../support/wait-for.ts'
 import { withFiles } from './folders.ts'
 import { Repository } from './repository.ts'
 
@@ -85,13 +89,20 @@ t.test('does not delete a collection with a key that Git has not seen, or create
 
 t.test('keeps a schema that was changed outside Git', async (t) => {
   const settings = { '_tenant.yaml': 'schemas: {web: {workers: {maximum: 8}}}' }
-  const { tenant, repository, job } = await setUp(t, { ...web({ workers: 4 }), ...settings })
+  const { tenant, repository, cw, job, put, read } = await setUp(t, { ...web({ workers: 4 }), ...settings })
   await write({ type: 'collection-update', tenant, collection: 'web', pattern: 'workers', schema: { maximum: 99 } })
   matches(t, await job(repository.commit(web({ workers: 50 }))), { code: 0, stdout: containing('web/ (schema for workers)') })
+  await put('a', 'fix')
+  const clone = repository.commit({ '_tenant.yaml': 'schemas: {web: {workers: {maximum: 64}}}' })
+  const name = `${tenant}/web/ (schema for workers)`
+  matches(t, await job(clone), { code: 1, stderr: containing(`--overwrite '${name}'\n`) })
+  matches(t, await cw(['apply', clone, tenant, '--git', '--overwrite', name, '--overwrite', `${tenant}/wbe`]),
+    { code: 0, stdout: containing('Applied 1 change'), stderr: `changewell: warning: --overwrite ${tenant}/wbe matches no change.\n` })
+  t.equal(await read('a'), 'fix')
 })
 
 t.test('orders commits by ancestry before their dates', async (t) => {
-  const { tenant, repository, first, job, read } = await setUp(t)
+  const { repository, first, job, put, read } = await setUp(t)
   t.equal((await job(repository.commit(web({ workers: 5 }), { laterSeconds: -600 }))).code, 0, 'a child with an earlier date')
   matches(t, await job(first), { code: 1, stderr: containing('which is newer than') })
   matches(t, await job(first, '--dry-run'), { code: 0, stderr: containing('which is newer than') })
@@ -100,8 +111,9 @@ t.test('orders commits by ancestry before their dates', async (t) => {
   matches(t, await job(undecided), { code: 1, stderr: containing('Fetch more history') })
   repository.git(undecided, 'fetch', '-q', '--unshallow')
   t.equal((await job(undecided)).code, 0)
-  t.equal((await job(first, `--overwrite ${tenant}`)).code, 0)
-  t.equal(await read('workers'), 4)
+  await put('a', 'fix')
+  t.equal((await job(first, '--allow-older')).code, 0)
+  t.strictSame([await read('workers'), await read('a')], [4, 'fix'])
   t.equal((await job(repository.commit({}, { isShallow: false }))).code, 0)
   t.equal(await read('workers'), 6)
   repository.git(repository.path, 'reset', '-q', '--hard', 'HEAD~2')
@@ -124,6 +136,9 @@ t.test('writes only the files of a commit', async (t) => {
   for (const files of [web({ a: 1 }), { 'new.json': '{}' }, { 'local.json': '{}' }]) {
     matches(t, await job(withFiles(repository.commit({}), files)), { code: 1, stderr: containing(`${Object.keys(files)[0]}. Commit the files`) })
   }
+  mkdirSync(join(repository.path, 'linked'))
+  symlinkSync('../web.json', join(repository.path, 'linked/web.json'))
+  matches(t, await job(join(withFiles(repository.commit({}), web({ a: 1 })), 'linked')), { code: 1, stderr: containing('web.json. Commit the files') })
   const sparse = repository.commit({})
   repository.git(sparse, 'sparse-checkout', 'set', 'other')
   matches(t, await job(sparse, '--delete'), { code: 1, stderr: containing('sub/web.json. Commit the files') })
@@ -134,17 +149,86 @@ t.test('writes only the files of a commit', async (t) => {
   matches(t, await cw(['apply', sparse, tenant, '--overwrite', tenant]), { code: 2, stderr: containing('needs --git') })
 })
 
-t.test('proposes each commit once, also after a rejection', async (t) => {
-  const { repository, job, read } = await setUp(t)
+t.test('lets an approval record the commit', async (t) => {
+  const { repository, cw, job, read } = await setUp(t)
+  const approve = async (id: string) => (await node.post(`/proposals/${id.trim()}/approve`, {}, bob)).body
   const second = repository.commit(web({ workers: 800 }))
-  const id = (await job(second, '--propose', ann)).stdout.trim()
-  matches(t, await job(second, '--propose', ann), { code: 0, stdout: `${id}\n` })
-  const third = await job(repository.commit(web({ workers: 800, a: 1 })), '--propose', ann)
-  t.match(third.stderr, 'waits for its approval')
-  await node.post(`/proposals/${id}/reject`, { reason: 'too many' }, bob)
-  await node.post(`/proposals/${third.stdout.trim()}/approve`, {}, bob)
-  matches(t, await job(repository.commit({}), '--propose', ann), { code: 0, stdout: '', stderr: containing('because it was taken back') })
+  const { stdout: id } = await job(second, '--propose', ann)
+  matches(t, await job(second, '--propose', ann), { code: 0, stdout: id })
+  const reverted = repository.commit(web({ workers: 4 }))
+  for (const flag of ['--propose', '--check']) {
+    const { code, stdout, stderr } = await job(reverted, flag, ann)
+    matches(t, { code, text: stdout + stderr }, { code: 0, text: containing(`The open proposal ${id.trim()} contradicts`) })
+  }
+  await approve(id)
+  matches(t, await job(reverted), { code: 0, stdout: containing('800 → 4') })
+  const { revision } = await approve((await job(repository.commit(web({ workers: 900 })), '--propose', ann)).stdout)
+  t.equal((await cw(['undo', String(revision), '--yes'])).code, 0)
+  await approve((await job(repository.commit(web({ workers: 900, a: 1 })), '--propose', ann)).stdout)
   t.strictSame([await read('workers'), await read('a')], [4, 1])
+})
+
+t.test('does not bring back an undone value with another field, or in another file', async (t) => {
+  const db = (host: string, pool: number, hosts = ['a']) => web({ db: { host, pool, hosts } })
+  const { repository, cw, job, read } = await setUp(t, { ...db('a', 20), 'small.json': '{"x":1}' })
+  const undone = async (files: Record<string, string>) => {
+    const { revision } = JSON.parse((await job(repository.commit(files), '--json')).stdout)
+    assert.equal((await cw(['undo', String(revision), '--yes'])).code, 0)
+  }
+  const conflict = { code: 1, stderr: containing('Changed on both sides') }
+  await undone(db('a', 0))
+  matches(t, await job(repository.commit(db('b', 0))), { ...conflict, stderr: containing('20 → 0') })
+  t.equal((await job(repository.commit(db('b', 10)))).code, 0)
+  await undone(db('b', 10, ['a', 'bad']))
+  matches(t, await job(repository.commit(db('b', 10, ['a', 'bad', 'c']))), conflict)
+  t.equal((await job(repository.commit(db('b', 10, ['a', 'c'])))).code, 0)
+  await undone({ 'small.json': '{"x":666}' })
+  renameSync(join(repository.path, 'small.json'), join(repository.path, 'moved.json'))
+  matches(t, await job(repository.commit({}), '--delete'), conflict)
+  t.strictSame([await read('db'), await read('x', 'moved')], [{ host: 'b', pool: 10, hosts: ['a', 'c'] }, undefined])
+})
+
+t.test('aborts the rollout of a reverted key without --delete, and ends its job with that result', async (t) => {
+  const { tenant, repository, job, read } = await setUp(t)
+  await node.put(`/tenants/${encodeURIComponent(tenant)}/protection`, { stages: [{ ring: '50%', seconds: 3600 }] }, admin)
+  const instance = await Instance.start(node, { tenant, token: admin.authorization!.split(' ')[1]! })
+  t.teardown(() => instance.kill())
+  const first = job(repository.commit(web({ workers: 4, bad: 1 })), '--wait 60s')
+  await waitFor(() => instance.trial !== null, 'the trial', 120)
+  const reverted = repository.commit(web({ workers: 4 }))
+  matches(t, await job(reverted, '--check'), { code: 1 })
+  matches(t, await job(reverted), { code: 0, stderr: containing('so it was aborted') })
+  matches(t, await first, { code: 4 })
+  t.equal(await read('bad'), undefined)
+})
+
+t.test('fails if a temporary value hides a new key', async (t) => {
+  const { tenant, repository, job } = await setUp(t)
+  await write({ tenant, collection: 'web', key: 'k', data: 5, ttlSeconds: 3600 })
+  matches(t, await job(repository.commit(web({ workers: 4, k: 7 }))), { code: 1, stderr: containing('temporary values block 1 change') })
+})
+
+t.test('keeps no hash of a replaced password', async (t) => {
+  const { tenant, repository, job } = await setUp(t, web({ DB_PASSWORD: 'example-4711', workers: 4 }))
+  const markText = async () => (
+    gunzipSync(Buffer.from((await node.get(`/tenants/${encodeURIComponent(tenant)}/marks/git`, admin)).body.content, 'base64')).toString())
+  const digest = hash('sha256', '"example-4711"', 'base64url').slice(0, 11)
+  t.ok((await markText()).includes(digest))
+  t.equal((await job(repository.commit(web({ workers: 4 })), '--delete')).code, 0)
+  t.notOk((await markText()).includes(digest))
+})
+
+t.test('refuses to leave a kept key beside the fields that replace it', async (t) => {
+  const { repository, job, put } = await setUp(t, { ...web({}), '_tenant.yaml': 'merged: [web]' })
+  await put('db', { a: 1 })
+  matches(t, await job(repository.commit(web({ db: { a: 1 } })), '--delete'), { code: 1, stderr: /web\/db\. .* --overwrite/ })
+})
+
+t.test('does not export over a repository of Spring Cloud Config', async (t) => {
+  const { tenant, cw } = await setUp(t)
+  const folder = withFiles(tempDir(t), { 'application.yml': 'a: 1', 'shop.yml': 'b: 1', '_tenant.yaml': `tenant: ${tenant}` })
+  t.equal((await cw(['apply', folder, tenant, '--spring'])).code, 0)
+  matches(t, await cw(['export', tenant, folder, '--tree']), { code: 1, stderr: containing('Spring Cloud Config') })
 })
 
 t.test('fails for a deleted tenant and for an unreadable mark, until the caller insists', async (t) => {

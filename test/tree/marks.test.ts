@@ -3,12 +3,12 @@ import { markLimits, markPartBytes } from '../../model/mark.ts'
 import { put, startTeam } from '../proposals/team.ts'
 import { matches } from '../support/matches.ts'
 
-const { node, admin, ann, create, valueOf, write } = await startTeam(t)
+const { node, admin, ann, bob, create, valueOf, write } = await startTeam(t)
 
-const pathOf = (tenant: string, kind = 'git'): string => `/tenants/${encodeURIComponent(tenant)}/marks/${kind}`
+const pathOf = (tenant: string): string => `/tenants/${encodeURIComponent(tenant)}/marks/git`
 
-async function markOf (tenant: string, kind?: string): Promise<object> {
-  const { version, content } = (await node.get(pathOf(tenant, kind), admin)).body
+async function markOf (tenant: string): Promise<object> {
+  const { version, content } = (await node.get(pathOf(tenant), admin)).body
   return { version, content }
 }
 
@@ -21,20 +21,18 @@ t.test('replaces a mark together with the data, or neither', async (t) => {
   matches(t, await send({ ...put('A', 3), ifRevision: 0 }, 1, 'CCCC'), { body: { code: 'PRECONDITION_FAILED' } })
   t.equal((await send(put('A', 4), 1, 'DDDD', { dryRun: true })).status, 200)
   t.strictSame([await markOf('acme'), await valueOf('acme/production', 'A')], [{ version: 1, content: 'AAAA' }, 1])
-  t.equal((await send(put('A', 5), 1, 'EEEE', { propose: true })).status, 202)
-  t.strictSame([await markOf('acme'), await valueOf('acme/production', 'A')], [{ version: 2, content: 'EEEE' }, 1])
 })
 
-t.test('lets a proposer replace only the mark of proposals', async (t) => {
-  const body = { ifVersion: 0, parts: ['AAAA'] }
-  const propose = (kind: string, ifVersion: number) => (
-    node.post('/imports', { changes: [put('B', 1)], propose: true, mark: { ...body, tenant: 'acme', kind, ifVersion } }, ann))
-  matches(t, await propose('git', 2), { status: 403, body: { pointer: '/mark' } })
-  t.equal((await node.put(pathOf('acme', 'folder'), body, ann)).status, 403)
-  t.equal((await propose('proposed', 0)).status, 202)
-  t.strictSame((await node.put(pathOf('acme', 'proposed'), { ...body, ifVersion: 1 }, ann)).body, { version: 2 })
-  t.equal((await node.put(pathOf('other', 'proposed'), body, ann)).status, 403)
-  t.equal((await node.get(pathOf('other'), ann)).status, 403)
+t.test('replaces the mark of a proposal only with its approval', async (t) => {
+  const propose = (key: string, tenant = 'acme') => (
+    node.post('/imports', { changes: [put(key, 1)], propose: true, mark: { tenant, kind: 'git', ifVersion: 1, parts: [key] } }, ann))
+  const [first, second] = [(await propose('B')).body.id, (await propose('C')).body.id]
+  matches(t, await propose('D', 'other'), { status: 403, body: { pointer: '/mark' } })
+  t.equal((await node.put(pathOf('acme'), { ifVersion: 1, parts: [] }, ann)).status, 403)
+  t.strictSame(await markOf('acme'), { version: 1, content: 'AAAA' })
+  t.equal((await node.post(`/proposals/${second}/approve`, {}, bob)).status, 200)
+  matches(t, await node.post(`/proposals/${first}/approve`, {}, bob), { body: { code: 'PROPOSAL_OUTDATED' } })
+  t.strictSame([await markOf('acme'), await valueOf('acme/production', 'B')], [{ version: 2, content: 'C' }, undefined])
 })
 
 t.test('gives each caller a share, and makes room with its marks of missing tenants', async (t) => {

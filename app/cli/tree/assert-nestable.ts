@@ -10,9 +10,10 @@ import type { Folder } from './read-folder.ts'
  * Rejects a plan that would leave a merged collection with both `db` and `db.port`, because `sync --nest` could not
  * write it.
  */
-export function assertNestable ({ kept }: Pick<Plan, 'kept'>, { tree, sources }: Folder): void {
+export function assertNestable ({ kept, held }: Pick<Plan, 'kept' | 'held'>, { tree, sources }: Folder): void {
   const parents = new Map<object, Set<string>>()
-  const conflicts = kept.filter(({ tenant, collection = '', key, before }) => {
+  const heldDeletions = held.map(({ change }) => change).filter(({ type }) => type === 'delete')
+  const conflicts = [...kept, ...heldDeletions].filter(({ tenant, collection = '', key, before }) => {
     const values = tree.get(tenant)?.get(collection)?.values
     if (key === undefined || values === undefined || !sources.get(tenant)!.merged.includes(collection)) return false
     if (!parents.has(values)) parents.set(values, new Set([...values.keys()].flatMap(parentsOf)))
@@ -23,7 +24,7 @@ export function assertNestable ({ kept }: Pick<Plan, 'kept'>, { tree, sources }:
   if (conflicts.length === 0) return
   const names = shortList(conflicts.map(({ tenant, collection, key }) => nameOf(tenant, collection, key)))
   throw new ExplainedError(escapeLine(`nothing was written, because fields of the folder take the place of these keys: ${names}. ` +
-    'To delete the keys, add --delete.'))
+    `To delete the keys, add ${heldDeletions.length > 0 ? '--overwrite with their names' : '--delete'}.`))
 }
 
 function parentsOf (key: string): string[] {

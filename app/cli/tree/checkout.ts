@@ -1,6 +1,7 @@
 /* Asks Git which commit a folder has. Works in a shallow clone. */
 import { spawnSync } from 'node:child_process'
-import { join } from 'node:path'
+import { realpathSync } from 'node:fs'
+import { join, sep } from 'node:path'
 import { shortList } from '../../../lib/amounts.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
@@ -67,7 +68,7 @@ export function hasHistory ({ path }: Checkout): boolean {
 }
 
 /** Returns a sentence about the files in which a folder differs from its commit, or null. */
-export function uncommittedDoubt ({ path, ignored }: Folder): string | null {
+export function uncommittedDoubt ({ path, ignored, sources }: Folder): string | null {
   const list = (...args: string[]): string[] => output(path, ...args).split('\0').slice(0, -1)
   const changed = list('diff', '--name-only', '--no-renames', '--relative', '--ignore-submodules=untracked', '-z', 'HEAD', '--', '.')
   // ? is not tracked, and S is left out of a sparse checkout.
@@ -75,6 +76,13 @@ export function uncommittedDoubt ({ path, ignored }: Folder): string | null {
   const unread = new Set(ignored)
   const files = [...changed, ...others].filter((name) => !/(^|\/)\./.test(name))
     .map((name) => join(path, name)).filter((file) => !unread.has(file))
+  const top = realpathSync(path)
+  const read = [...sources.values()].flatMap(({ files, settings }) => [...files.values(), ...settings ? [settings] : []])
+  const targets = new Set(read.map((file) => realpathSync(file.path)).filter((file) => !(file + sep).startsWith(top + sep)))
+  for (const target of targets) {
+    const { status, stdout } = git(path, '--literal-pathspecs', 'status', '--porcelain', '--ignored', '--', target)
+    if (status !== 0 || stdout !== '') files.push(target)
+  }
   return files.length === 0 ? null : escapeLine(`the folder differs from its commit in ${shortList(files)}`)
 }
 

@@ -21,7 +21,6 @@ const listedHeldMax = 20
 const heldTitles = {
   unseen: 'Kept, because only the cluster has changed it',
   'taken-back': 'Left out, because it was taken back',
-  proposed: 'Left out, because it waits for its approval',
   conflict: 'Changed on both sides',
 }
 
@@ -30,8 +29,11 @@ const signs = { added: '+', changed: '~', removed: '-' }
 /** Describes a plan for a terminal or a log. */
 export function planText (plan: CheckedPlan, reach: Reach): string {
   const notes = [...notesOf(plan), ...warningsOf(plan)].map((note) => `${escapeLine(note)}\n`)
-  const changes = plan.changes.map((change) => describeDifference(differenceOf(change)))
-  return `${changes.join('')}${describeReach(reach)}${notes.join('')}${summaryOf(plan)}\n`
+  return `${changesText(plan.changes)}${describeReach(reach)}${notes.join('')}${summaryOf(plan)}\n`
+}
+
+export function changesText (changes: PlannedChange[]): string {
+  return changes.map((change) => describeDifference(differenceOf(change))).join('')
 }
 
 /**
@@ -70,7 +72,7 @@ function summaryOf ({ changes, unchanged }: Plan): string {
 }
 
 /** Returns the name of the tenant, collection, key or schema that a change affects. */
-export function subjectOf ({ tenant, collection, key, pattern, shared, ring }: PlannedChange): string {
+export function subjectOf ({ tenant, collection, key, pattern, shared, ring }: Omit<PlannedChange, 'type'>): string {
   const name = nameOf(tenant, collection, key)
   if (pattern !== undefined) return `${name}/ (schema for ${pattern})`
   if (ring) return `${name}/ (ring)`
@@ -110,7 +112,7 @@ export function listedHeld (held: HeldChange[]): HeldChange[] {
 
 export function heldLines (held: HeldChange[]): string[] {
   const lines = listedHeld(held).map(({ change, reason, commit, write }) => {
-    const origin = commit === undefined || reason === 'unseen' || reason === 'conflict' ? '' : ` of commit ${commit}`
+    const origin = commit === undefined || reason !== 'taken-back' ? '' : ` of commit ${commit}`
     const author = write?.author === undefined ? '' : ` by ${write.author}`
     const cause = write === undefined ? '' : ` (revision ${write.revision}${author} at ${write.timestamp})`
     return `${heldTitles[reason]}: ${subjectOf(change)}${origin}${cause}`
@@ -126,8 +128,8 @@ function notesOf ({ kept, blocked, skipped, held }: Plan): string[] {
     'Left alone, because they expire or have a lease': skipped.map(({ tenant, collection, key }) => nameOf(tenant, collection, key)),
   }
   const notes = Object.entries(lists).filter(([, names]) => names.length > 0).map(([title, names]) => `${title}: ${shortList(names)}`)
-  const isDrift = reportedHeld(held).some(({ reason }) => reason !== 'proposed')
-  const advice = 'To update the folder, run changewell export --tree. To update the cluster, add --overwrite with the name.'
+  const isDrift = reportedHeld(held).length > 0
+  const advice = 'To accept the state of the cluster, commit it. To insist on the folder, add --overwrite with the name.'
   return [...heldLines(held), ...isDrift ? [advice] : [], ...notes]
 }
 

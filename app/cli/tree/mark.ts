@@ -7,8 +7,16 @@ import type { Call } from '../api/call.ts'
 import { tenantPath } from '../api/paths.ts'
 import type { AppliedCommit } from './commit-order.ts'
 
-/** An empty hash stands for an item that does not exist. The last three fields describe the write of `hash`. */
-export type MarkEntry = [hash: string, replacedHash?: string | null, commit?: string, previousRevision?: number]
+/** An empty hash stands for an item that does not exist. The other fields describe the write of `hash`. */
+export type MarkEntry = [
+  hash: string,
+  /** Null for a secret. */
+  replacedHash?: string | null,
+  commit?: string,
+  previousRevision?: number,
+  /** The result of `changedFields`, if the value is an object or a list. */
+  fields?: string[],
+]
 
 export interface MarkState {
   commits: AppliedCommit[]

@@ -1,13 +1,18 @@
 /* Compares a folder and a cluster with their mark, which tells who has changed an item. */
 import { hash } from 'node:crypto'
 import { isWithin } from '../../../model/names.ts'
-import { isSealed } from '../../../model/sealed/format.ts'
 import { nameOf } from '../api/item.ts'
+import { hideSecrets } from '../terminal/hide-secrets.ts'
+import { changedFields, hasFields } from './changed-fields.ts'
+import { subjectOf } from './describe-plan.ts'
 import { containersOf, contentIn, itemsOf, keyOf, type ItemName } from './items.ts'
 import type { MarkEntry } from './mark.ts'
 import type { HeldChange, Plan, PlannedChange } from './plan.ts'
 import type { Folder } from './read-folder.ts'
 import { normalizedJson, type Tree } from './tree.ts'
+
+/** After a write of more fields is taken back, each new value of the key is a conflict. */
+const fieldsMax = 16
 
 export class Merge {
   readonly #folder: Folder
@@ -31,20 +36,17 @@ export class Merge {
     return !this.#folderWins(item) && this.#entryOf(item)[0] === hashIn(this.#folder.tree, item)
   }
 
-  /** Returns the short id of the commit that has last written an item. */
-  commitOf (item: ItemName): string | undefined {
-    return this.#entryOf(item)[2]
-  }
-
   /**
    * Returns the changes that would take back what the folder has not seen.
    *
-   * @param isOnItsWay returns true if a rollout or a proposal is about to make a change
+   * @param rolling the results of `keyOf` for the items whose rollouts concern the folder
    */
-  hold (changes: PlannedChange[], isOnItsWay: (change: PlannedChange) => boolean): HeldChange[] {
+  hold (changes: PlannedChange[], rolling: ReadonlySet<string>): HeldChange[] {
     const held = new Map<string, HeldChange>()
+    const added = new Set(changes.filter(({ type, before }) => type === 'put' && before === undefined)
+      .map((change) => hashIn(this.#folder.tree, change) + change.key))
     for (const change of changes) {
-      const reason = isOnItsWay(change) ? null : this.#reasonToHold(change)
+      const reason = this.#reasonToHold(change, rolling.has(keyOf(change)), added)
       const [, , commit, previousRevision] = this.#entryOf(change)
       if (reason !== null) held.set(keyOf(change), { change, reason, commit, previousRevision })
     }
@@ -83,9 +85,12 @@ export class Merge {
     }
     for (const [key, entry] of earlier) if (!entries.has(key) && (left.has(key) || isUnmanaged(key))) entries.set(key, entry)
     for (const change of plan.changes.filter(({ tenant }) => isWithin(tenant, top))) {
-      // The hash of a password that is being sealed would confirm a guess.
-      const isSealing = change.data !== undefined && isSealed(change.data) && change.before !== undefined && !isSealed(change.before)
-      entries.set(keyOf(change), [hashIn(tree, change), isSealing ? null : hashIn(this.#current, change), commit, revision])
+      const [before, after] = [contentIn(this.#current, change), contentIn(tree, change)]
+      // The hash of an earlier password would confirm a guess.
+      const isSecret = change.key !== undefined && before !== undefined && hideSecrets(change.key, [before, after])[0] !== before
+      const entry: MarkEntry = [hashIn(tree, change), isSecret ? null : hashIn(this.#current, change), commit, revision]
+      if (hasFields(after)) entry[4] = this.#entries === null ? [] : changedFields(before, after, fieldsMax)
+      entries.set(keyOf(change), entry)
     }
     return entries
   }
@@ -97,21 +102,36 @@ export class Merge {
     return entries
   }
 
-  #reasonToHold (change: PlannedChange): HeldChange['reason'] | null {
-    const [marked, replaced] = this.#entryOf(change)
+  /** @param added the hash and the name of each new key of the plan */
+  #reasonToHold (change: PlannedChange, isRolling: boolean, added: Set<string>): HeldChange['reason'] | null {
+    const [marked, replaced, , previousRevision = 0, fields] = this.#entryOf(change)
     const current = hashIn(this.#current, change)
     if (this.#folderWins(change) || current === marked) return null
-    if (this.isUnchangedInFolder(change)) return current === replaced ? 'taken-back' : 'unseen'
-    return current === replaced ? null : 'conflict'
+    const isUnwritten = replaced === null && current !== '' && (change.ifRevision ?? Infinity) <= previousRevision
+    const isTakenBack = current === replaced || isUnwritten
+    if (this.isUnchangedInFolder(change)) return isRolling ? null : isTakenBack ? 'taken-back' : 'unseen'
+    if (!isTakenBack) return 'conflict'
+    if (isRolling) return null
+    // A value that was taken back could return under another name, or together with another field.
+    if (change.type === 'delete') return added.has(marked + change.key) ? 'conflict' : null
+    const wanted = contentIn(this.#folder.tree, change)
+    if (fields === undefined || !hasFields(wanted)) return null
+    const repeats = fields.length === 0 || changedFields(contentIn(this.#current, change), wanted).some((field) => fields.includes(field))
+    return repeats ? 'conflict' : null
   }
 
-  #folderWins ({ tenant, collection, key }: ItemName): boolean {
-    return this.#entries === null || this.#overwritten.some((name) => isWithin(nameOf(tenant, collection, key), name))
+  #folderWins (item: ItemName): boolean {
+    return this.#entries === null || this.#overwritten.some((name) => isNamed(item, name))
   }
 
   #entryOf (item: ItemName): MarkEntry {
     return this.#entries?.get(keyOf(item)) ?? ['']
   }
+}
+
+/** Returns true if a value of `--overwrite` names an item or one of its containers. */
+export function isNamed (item: ItemName, name: string): boolean {
+  return isWithin(nameOf(item.tenant, item.collection, item.key), name) || subjectOf(item) === name
 }
 
 /** 66 bits are enough, because a hash is only compared with those of the same item. */

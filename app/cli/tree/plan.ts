@@ -16,7 +16,7 @@ export interface PlannedChange extends Change {
 export interface HeldChange {
   change: PlannedChange
   /** With `taken-back`, the cluster has the state from before the folder. With `conflict`, both have changed. */
-  reason: 'unseen' | 'taken-back' | 'proposed' | 'conflict'
+  reason: 'unseen' | 'taken-back' | 'conflict'
   /** The short id of the commit that has last written the item, and the revision before that write. */
   commit?: string | undefined
   previousRevision?: number | undefined
@@ -46,7 +46,7 @@ interface PlanOptions {
   deletes: boolean
   /** Missing ancestors of the top tenant, the highest first. */
   parents: string[]
-  /** Selects the changes that the plan leaves out. */
+  /** Selects the changes that the plan leaves out. With it, a key that has only a temporary value is blocked. */
   hold?: ((changes: PlannedChange[]) => HeldChange[]) | undefined
 }
 
@@ -69,7 +69,7 @@ export function planChanges (wanted: Tree, current: Tree, options: PlanOptions):
       const existing = current.get(tenant)?.get(collection)
       if (existing === undefined) found.changes.push({ type: 'collection-create', tenant, collection })
       else found.common++
-      addWrites(found, { tenant, collection }, content, existing ?? emptyCollection())
+      addWrites(found, { tenant, collection }, content, existing ?? emptyCollection(), options)
     }
   }
   const deletions = [...deletionsOf(wanted, current)]
@@ -118,7 +118,7 @@ export function isRemoval ({ type, schema, shared }: Change): boolean {
   return type.endsWith('delete') || schema === null || shared === false
 }
 
-function addWrites (found: Findings, place: Place, wanted: Collection, current: Collection): void {
+function addWrites (found: Findings, place: Place, wanted: Collection, current: Collection, { hold }: PlanOptions): void {
   if (wanted.shared && !current.shared) found.changes.push({ type: 'collection-update', ...place, shared: true })
   for (const [pattern, schema] of wanted.schemas) {
     const before = current.schemas.get(pattern)
@@ -131,7 +131,8 @@ function addWrites (found: Findings, place: Place, wanted: Collection, current: 
     const value = current.values.get(key)
     if (value !== undefined) found.common++
     const returnsToOther = value?.previousJson !== undefined && !isSameJson(Buffer.from(value.previousJson), data)
-    if (returnsToOther) found.blocked.push({ type: 'put', ...place, key, data })
+    const vanishes = hold !== undefined && value !== undefined && isTemporary(value) && value.previousJson === undefined
+    if (returnsToOther || vanishes) found.blocked.push({ type: 'put', ...place, key, data })
     else if (value !== undefined && isTemporary(value)) found.skipped.push({ ...place, key })
     else if (value !== undefined && isSameJson(value.data, data)) found.unchanged++
     else found.changes.push({ type: 'put', ...place, key, ifRevision: value?.revision ?? 0, data, before: value?.data })

@@ -17,6 +17,7 @@ import { readOldFolder, type OldTenant } from './old-folder.ts'
 import { intendedTenant, mergedAbove } from './tenant-file.ts'
 import { isSameJson, type Tree } from './tree.ts'
 import { Unmanaged } from './unmanaged.ts'
+import { springCollection } from './spring-repository.ts'
 import { wantedFiles, type WantedFile } from './wanted-files.ts'
 
 export interface WrittenFolder {
@@ -46,6 +47,10 @@ export async function writeFolder (
     unmanaged.add(tenant, { ...existing.get(tenant)?.settings, ring: tree.rings.has(tenant) })
   }
   const saved = unmanaged.omitFrom(tree)
+  const losesApplication = existing.get(top)?.files.has('application') === true && !saved.get(top)!.has('application')
+  if (losesApplication && [...saved.values()].some((collections) => collections.has(springCollection))) {
+    throw new ExplainedError(`${folder} looks like a repository of Spring Cloud Config, which an export cannot update. Choose another folder.`)
+  }
   const update = new Update(send, folder, format)
   await update.removeStale(existing, saved, unmanaged)
   const namesTop = await intendedTenant(folder) !== top

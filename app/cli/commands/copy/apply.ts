@@ -21,7 +21,7 @@ import {
   abortContradicting, covers, describePending, isContradicting, overlaps, overtakenError,
 } from './other-writers.ts'
 import type { Pending } from './pending.ts'
-import { isRemoval } from '../../tree/plan.ts'
+import { isRemoval, type Plan } from '../../tree/plan.ts'
 import { prepare, prepareAgain, type Prepared, type PrepareOptions } from './prepare.ts'
 import { differs, linesOf, outcomeOf, report, textOf, type ReportOptions } from './report.ts'
 import { announce, record, sendPrepared } from './send-prepared.ts'
@@ -50,7 +50,10 @@ interface Job {
 }
 
 /** Returns the error of an attempt if it is still true for the next plan. Otherwise, the command continues. */
-type Setback = (next: Prepared) => Error | null
+type Setback = ((next: Prepared) => Error | null) & {
+  /** Replaces the error of the next plan. */
+  outcome?: Error
+}
 
 export default function apply (command: Command): void {
   addSubmitOptions(addWaitOptions(addNodeOptions(command)))
@@ -66,8 +69,8 @@ export default function apply (command: Command): void {
     .option('--delete', 'Also delete the tenants, collections, keys, schemas and sharing that only the cluster has')
     .option('--git', 'Record the commit of the folder, and write only what Git has changed since the last one. ' +
       'Keeps other changes, such as an undo. Fails for an older commit, and if both sides have changed a key.')
-    .option('--overwrite <name>', 'With --git, let the folder win in this tenant, collection or key. Can be repeated. ' +
-      'With the name of the whole tenant, also accept an older commit.', addName)
+    .option('--overwrite <name>', 'With --git, let the folder win in this tenant, collection or key. Can be repeated.', addName)
+    .option('--allow-older', 'With --git, apply a commit although the tenant has a newer one')
     .option('--force', 'Accept a folder that names another tenant. With --delete, also one that is empty or lacks more than half of the data.')
     .option('--yes', 'Do not ask for confirmation before deletions')
     .option('--spring', 'Read a repository of Spring Cloud Config. Each application gets the collection TENANT/PROFILE/APPLICATION/config.')
@@ -105,7 +108,9 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
   const { message } = options
   const fault = message === undefined ? null : validateMessage(message)
   if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)
-  if (options.overwrite && !options.git) throw new ExplainedError('--overwrite needs --git. Without it, the folder wins everywhere.', 2)
+  if (!options.git && (options.overwrite ?? options.allowOlder)) {
+    throw new ExplainedError(`${options.overwrite ? '--overwrite' : '--allow-older'} needs --git. Without it, the folder always wins.`, 2)
+  }
   const send = await openStreamCall(options.url)
   const prepared = await prepare(send, path, tenant, options)
   const { folder, plan, pending } = prepared
@@ -130,7 +135,7 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
   const last = await converge(job, { ...prepared, pending: remaining })
   if (last === null) return await run(path, tenant, options)
   const { blocked, held } = last.plan
-  if (last.checkout !== null) assertInEffect(held, shortId(last.checkout.id))
+  if (last.checkout !== null && !options.allowOlder) assertInEffect(held, shortId(last.checkout.id))
   if (blocked.length === 0) return
   const names = escapeLine(shortList(blocked.map(subjectOf)))
   throw new ExplainedError(`temporary values block ${count(blocked.length, 'change')}: ${names}. ` +
@@ -192,7 +197,7 @@ async function check (send: StreamCall, prepared: Prepared, options: Options): P
 async function converge (job: Job, prepared: Prepared): Promise<Prepared | null> {
   const setback = await attempt(job, prepared)
   if (setback === null) return prepared
-  const next = await prepareAgain(job.send, prepared, job.options)
+  const next = await prepareAgain(job.send, prepared, job.options).catch((error: unknown) => { throw setback.outcome ?? error })
   const error = setback(next)
   if (error !== null) throw error
   const overtaken = overtakenError(prepared.plan, next.plan, next.pending)
@@ -253,7 +258,10 @@ async function waitFor ({ id, agreed }: Pending, { url }: Options): Promise<Setb
  * @param isOwn false if the command can succeed without them
  */
 function unlessMade (agreed: Set<string>, error: Error, isOwn: boolean): Setback {
-  return ({ plan }) => overlaps({ agreed }, plan) || (isOwn && plan.held.some(({ change }) => agreed.has(keyOf(change)))) ? error : null
+  if (!isOwn) return ({ plan }) => overlaps({ agreed }, plan) ? error : null
+  const isMissing = ({ changes, held }: Plan): boolean => (
+    [...changes, ...held.map(({ change }) => change)].some((change) => agreed.has(keyOf(change))))
+  return Object.assign(({ plan }: Prepared) => isMissing(plan) ? error : null, { outcome: error })
 }
 
 async function write ({ send, options, isShown }: Job, prepared: Prepared): Promise<void> {

@@ -6,9 +6,9 @@ import { shellWord } from '../../../../lib/shell-word.ts'
 import { authorText } from '../../../../presentation/author-text.ts'
 import type { KeyHistory } from '../../../../presentation/responses.ts'
 import { nullIfRefused, type Call } from '../../api/call.ts'
-import { nameOf } from '../../api/item.ts'
 import { keyPath } from '../../api/paths.ts'
-import { heldLines, listedHeld } from '../../tree/describe-plan.ts'
+import { changesText, heldLines, listedHeld, subjectOf } from '../../tree/describe-plan.ts'
+import { containersOf, keyOf } from '../../tree/items.ts'
 import type { HeldChange } from '../../tree/plan.ts'
 
 /** Adds the last write to the changes of keys that a plan lists. */
@@ -31,6 +31,7 @@ export function assertNoConflicts (held: HeldChange[]): void {
   throw new ExplainedError([
     'nothing was written, because the folder and the cluster have both changed since the last commit was applied.',
     ...heldLines(conflicts).map(escapeLine),
+    `The folder would make these changes:\n${changesText(listedHeld(conflicts).map(({ change }) => change)).trimEnd()}`,
     'To keep the state of the cluster, put its values into the files, and commit them.',
     `To write the state of the folder, add: ${overwriteOptions(conflicts)}`,
   ].join('\n'))
@@ -45,6 +46,8 @@ export function assertInEffect (held: HeldChange[], commit: string): void {
 }
 
 function overwriteOptions (held: HeldChange[]): string {
-  const names = new Set(listedHeld(held).map(({ change: { tenant, collection, key } }) => nameOf(tenant, collection, key)))
-  return escapeLine([...names].map((name) => `--overwrite ${shellWord(name)}`).join(' '))
+  const listed = new Set(held.map(({ change }) => keyOf(change)))
+  const names = held.filter(({ change }) => ![...containersOf(change)].some((item) => listed.has(keyOf(item))))
+    .map(({ change: { ring, ...change } }) => subjectOf(change).replace(/\/$/, ''))
+  return escapeLine(names.map((name) => `--overwrite ${shellWord(name)}`).join(' '))
 }

@@ -1,7 +1,6 @@
 /* Connects `apply` with the mark of its tenant. */
 import { bytesText } from '../../../../lib/amounts.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
-import { shellWord } from '../../../../lib/shell-word.ts'
 import { markLimits, splitContent, type MarkChange, type MarkName } from '../../../../model/mark.ts'
 import { nullIfRefused, RejectedError, type Call } from '../../api/call.ts'
 import { explainOldNode } from '../../api/old-node.ts'
@@ -15,13 +14,17 @@ import {
 export interface MarkOptions {
   git?: true
   overwrite?: string[]
+  allowOlder?: true
   propose?: true | undefined
   dryRun?: true
   check?: true
 }
 
 /** The mark that a plan depends on. Its commits include the checkout. */
-export interface Marking extends MarkName, Omit<StoredMark, 'kind'>, MarkState {}
+export interface Marking extends MarkName, Omit<StoredMark, 'kind'>, MarkState {
+  /** True if a command that changes nothing succeeds without the role `write`, and without a free disk. */
+  isOptional: boolean
+}
 
 /**
  * Call this before reading the rollouts and the data, so that the version covers both.
@@ -29,24 +32,20 @@ export interface Marking extends MarkName, Omit<StoredMark, 'kind'>, MarkState {
  * @returns null if the command works without a mark, as with earlier releases
  */
 export async function fetchMark (call: Call, tenant: string, options: MarkOptions): Promise<StoredMark | null> {
-  if (!options.git) return options.propose ? null : await readMark(call, { tenant, kind: 'folder' }).catch(nullIfRefused)
-  const [kind, other] = options.propose ? ['proposed', 'git'] as const : ['git', 'proposed'] as const
-  const own = await readMark(call, { tenant, kind }).catch(explainOldNode('--git'))
-  // Only a write without approval must not depend on the mark of a proposer.
-  if (own.content !== null || !(options.propose ?? options.dryRun ?? options.check)) return own
-  return { ...own, content: (await readMark(call, { tenant, kind: other })).content }
+  if (options.git) return await readMark(call, { tenant, kind: 'git' }).catch(explainOldNode('--git'))
+  return options.propose ? null : await readMark(call, { tenant, kind: 'folder' }).catch(nullIfRefused)
 }
 
 /** @throws ExplainedError if the checkout is older than the mark, unless the command writes nothing */
 export function markingOf (stored: StoredMark, top: string, checkout: Checkout | null, options: MarkOptions): Marking {
-  const insists = checkout === null || options.overwrite?.includes(top) === true
   let state: MarkState | null = null
   try {
     if (stored.content !== null) state = decodeState(stored.content, top)
   } catch (error) {
-    if (!insists) throw error
+    if (checkout !== null && !options.overwrite?.includes(top)) throw error
   }
-  const marking = { ...stored, tenant: top, entries: state?.entries ?? null, commits: state?.commits ?? [] }
+  const isOptional = checkout === null || options.propose === true
+  const marking = { ...stored, tenant: top, isOptional, entries: state?.entries ?? null, commits: state?.commits ?? [] }
   if (checkout === null) return marking
   const order = orderOf(checkout, marking.commits)
   const [own, other] = [checkout.id, order.other ?? ''].map(shortId)
@@ -55,8 +54,8 @@ export function markingOf (stored: StoredMark, top: string, checkout: Checkout |
     const fault = order.result === 'older'
       ? `${top} already has commit ${other}, which is newer than ${own}.`
       : `${top} has commit ${other} with the same date as ${own}, and the clone does not show which one is newer. Fetch more history.`
-    if (insists || (options.dryRun ?? options.check)) printWarning(fault)
-    else throw new ExplainedError(`nothing was written, because ${fault} To apply this commit anyway, add: --overwrite ${shellWord(top)}`)
+    if (options.allowOlder ?? options.dryRun ?? options.check) printWarning(fault)
+    else throw new ExplainedError(`nothing was written, because ${fault} To take the newer commits back, add --allow-older.`)
   }
   return { ...marking, commits: withCheckout(checkout, marking.commits, order) }
 }
@@ -83,7 +82,6 @@ export async function storeMark (call: Call, marking: Marking, entries: Map<stri
     await call('PUT', markPath(marking), { ifVersion, parts: splitContent(change).parts })
     Object.assign(marking, { version: ifVersion + 1, content })
   } catch (error) {
-    // Without `--git`, a command that changes nothing needs neither the role `write` nor a free disk.
-    if (marking.kind !== 'folder' || !(error instanceof RejectedError) || error.code === 'MARK_CHANGED') throw error
+    if (!marking.isOptional || !(error instanceof RejectedError) || error.code === 'MARK_CHANGED') throw error
   }
 }

@@ -29,7 +29,7 @@ export function overlaps ({ agreed }: Pick<Pending, 'agreed'>, { changes }: Plan
 export function describePending (all: Pending[], plan: Plan): string[] {
   return all.flatMap((pending) => {
     const { id, state, contradicted } = pending
-    if (state === 'open' && contradicted.length > 0) return `The open proposal ${contradiction(pending)}. To close it, run: changewell proposals reject ${id}`
+    if (state === 'open' && contradicted.length > 0) return `The open proposal ${contradiction(pending)}. To close it, run: changewell proposals reject ${id} (its author: withdraw)`
     if (!isRolling(pending)) return []
     if (contradicted.length > 0) return `Rollout ${contradiction(pending)}. Applying the folder aborts it.`
     if (covers(pending, plan)) return `Rollout ${id} is ${state}, and has all these changes. Applying the folder joins it.`

@@ -21,6 +21,8 @@ export interface Pending extends ProposalSummary {
   agreed: Set<string>
   /** The names of the data for which the folder wants something else. */
   contradicted: string[]
+  /** The results of `keyOf` for `agreed` and `contradicted`. */
+  touched: Set<string>
 }
 
 /**
@@ -60,15 +62,18 @@ export async function comparePending (
 ): Promise<Pending> {
   const text = await buffer((await send('GET', `/proposals/${summary.id}`)).body)
   const changes = parseWithChanges<ProposalDetails<RawJson>>(text).changes.map(changeOf)
-  const pending: Pending = { ...summary, agreed: new Set(), contradicted: [] }
+  const pending: Pending = { ...summary, agreed: new Set(), contradicted: [], touched: new Set() }
   // The last change of a key counts.
   for (const [key, change] of new Map(changes.map((change) => [keyOf(change), change]))) {
     if (!isWithin(change.tenant, folder.top) || folder.unmanaged.covers(change.tenant, change.collection)) continue
     const wanted = contentIn(folder.tree, change)
     if (isTemporary(change) || (wanted === undefined && !deletes)) continue
     const result = isRemoval(change) ? undefined : change.data ?? change.schema ?? present
-    if (wanted && result ? isSameJson(wanted, result) : wanted === result) pending.agreed.add(key)
-    else if (!isLeftAlone(change)) pending.contradicted.push(subjectOf(change))
+    const isAgreed = wanted && result ? isSameJson(wanted, result) : wanted === result
+    if (!isAgreed && isLeftAlone(change)) continue
+    if (isAgreed) pending.agreed.add(key)
+    else pending.contradicted.push(subjectOf(change))
+    pending.touched.add(key)
   }
   return pending
 }

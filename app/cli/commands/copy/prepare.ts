@@ -4,22 +4,21 @@ import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { isDecimal, isWithin, parentOf } from '../../../../model/names.ts'
 import { isRolling } from '../../../../model/proposal-record.ts'
 import { callOf, nullIfRefused, type StreamCall } from '../../api/call.ts'
+import type { Change } from '../../api/change.ts'
 import { findTenant, throwMissing, unlessMissing } from '../../api/place.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { assertNoRefusedValues, checkValues } from '../../sealing/check-values.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { readCheckout, uncommittedDoubt, type Checkout } from '../../tree/checkout.ts'
-import { shortId } from '../../tree/commit-order.ts'
 import { subjectOf, type CheckedPlan } from '../../tree/describe-plan.ts'
 import { assertNestable } from '../../tree/assert-nestable.ts'
 import { findDroppedFields } from '../../tree/dropped-fields.ts'
 import { deletionDoubt, ignoredWarnings, placeDoubt } from '../../tree/doubts.ts'
-import { keyOf } from '../../tree/items.ts'
-import { Merge } from '../../tree/merge.ts'
+import { isNamed, Merge } from '../../tree/merge.ts'
 import { addAuthors, assertNoConflicts } from './held.ts'
 import { fetchMark, markingOf, type Marking, type MarkOptions } from './marking.ts'
 import { comparePending, listPending, type Pending } from './pending.ts'
-import { isRemoval, planChanges, type HeldChange, type PlannedChange } from '../../tree/plan.ts'
+import { isRemoval, planChanges, type PlannedChange } from '../../tree/plan.ts'
 import { readFolder, type Folder, type LayoutOptions } from '../../tree/read-folder.ts'
 import { expressionWarning } from '../../tree/spring-repository.ts'
 import { readTree, Tree } from '../../tree/tree.ts'
@@ -58,6 +57,9 @@ export async function prepare (
   })
   const { folder, plan } = prepared
   printReplaced(prepared)
+  for (const name of options.overwrite ?? []) {
+    if (![...plan.changes, ...plan.blocked].some((change) => isNamed(change, name))) printWarning(escapeLine(`--overwrite ${name} matches no change.`))
+  }
   for (const warning of ignoredWarnings(folder)) printWarning(warning)
   const expressions = folder.isSpring ? expressionWarning(plan.changes) : null
   if (expressions !== null) printWarning(expressions)
@@ -94,7 +96,7 @@ function checkoutOf (folder: Folder, { overwrite = [], dryRun, check }: PrepareO
 function printReplaced ({ checkout, marking, merge, plan }: Prepared): void {
   const namesOf = (changes: PlannedChange[]): string => escapeLine(shortList(changes.map(subjectOf)))
   const replaced = checkout === null
-    ? merge.hold(plan.changes, () => false).filter(({ change, reason }) => reason !== 'unseen' || !isRemoval(change)).map(({ change }) => change)
+    ? merge.hold(plan.changes, new Set()).filter(({ change, reason }) => reason !== 'unseen' || !isRemoval(change)).map(({ change }) => change)
     : plan.changes.filter((change) => marking!.entries === null && (change.before !== undefined || isRemoval(change)))
   if (replaced.length === 0) return
   printWarning(checkout === null
@@ -117,10 +119,13 @@ async function compare (
   const deletes = options.delete === true
   const parents = current.size === 0 ? await missingParents(send, top) : []
   const pending: Pending[] = []
+  // With a mark, the folder also has an opinion about a key that it has just lost.
+  const hasMark = checkout !== null && marking!.entries !== null
   for (const each of listed) {
-    pending.push(await comparePending(send, each, folder, deletes, (change) => checkout !== null && merge.isUnchangedInFolder(change)))
+    const isLeftAlone = (change: Change): boolean => hasMark && each.state !== 'open' && merge.isUnchangedInFolder(change)
+    pending.push(await comparePending(send, each, folder, deletes || (hasMark && each.state !== 'open'), isLeftAlone))
   }
-  const hold = (changes: PlannedChange[]): HeldChange[] => checkout === null ? [] : heldOf(changes, merge, pending, checkout)
+  const hold = checkout === null ? undefined : (changes: PlannedChange[]) => merge.hold(changes, rollingKeys(pending))
   const plan = planChanges(folder.tree, folder.unmanaged.omitFrom(current), { deletes, parents, hold })
   await addAuthors(callOf(send), plan.held)
   if (!options.check) assertNoConflicts(plan.held)
@@ -129,12 +134,9 @@ async function compare (
   return { folder, checkout, marking, merge, current, plan: { ...plan, warnings }, pending }
 }
 
-/** A change that a rollout is making stays in the plan, which then joins or awaits it. So does a repeated proposal. */
-function heldOf (changes: PlannedChange[], merge: Merge, pending: Pending[], { id }: Checkout): HeldChange[] {
-  const [rolling, open] = [pending.filter(isRolling), pending.filter(({ state }) => state === 'open')]
-  const has = (list: Pending[], change: PlannedChange): boolean => list.some(({ agreed }) => agreed.has(keyOf(change)))
-  const held = merge.hold(changes, (change) => has(rolling, change) || (has(open, change) && merge.commitOf(change) === shortId(id)))
-  return held.map((each) => each.reason === 'taken-back' && has(open, each.change) ? { ...each, reason: 'proposed' } : each)
+/** A change of such a key stays in the plan, which joins, awaits or aborts the rollout. */
+function rollingKeys (pending: Pending[]): Set<string> {
+  return new Set(pending.filter(isRolling).flatMap(({ touched }) => [...touched]))
 }
 
 async function missingParents (send: StreamCall, tenant: string): Promise<string[]> {

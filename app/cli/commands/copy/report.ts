@@ -3,6 +3,7 @@ import { count } from '../../../../lib/amounts.ts'
 import type { Import } from '../../../../presentation/responses.ts'
 import { stagingLines } from '../../terminal/staging.ts'
 import { planJson, planMarkdown, planText, reportedHeld } from '../../tree/describe-plan.ts'
+import { ignoredWarnings } from '../../tree/doubts.ts'
 import { reachOf } from '../../tree/reach.ts'
 import { undoHint } from '../../writes/listed-changes.ts'
 import { describePending, isContradicting } from './other-writers.ts'
@@ -39,7 +40,7 @@ export function report (prepared: Prepared, result: Import | null, options: Repo
     return planJson(plan, reach, { tenant: folder.top, dryRun, ...result, ...others.length > 0 && { pending: others } })
   }
   const description = options.format === 'markdown'
-    ? planMarkdown(plan, reach, [...others, ...stagingLines(result?.staging)])
+    ? planMarkdown(plan, reach, [...ignoredWarnings(folder), ...others, ...stagingLines(result?.staging)])
     : planText(plan, reach) + linesOf(others)
   const skipped = result?.skippedChecks ?? []
   const note = skipped.length === 0 ? '' : `Not checked, because you cannot make this write: ${skipped.join(', ')}.\n`

@@ -31,14 +31,14 @@ export function sendPrepared (
 }
 
 /**
- * Records the commit before an abort, so that an older job cannot abort a newer rollout. Also records that the other
- * changes of the aborted rollouts are still wanted. Returns false if another job was faster.
+ * Records the commit before an abort, so that an older job cannot abort a newer rollout. Also records that the abort
+ * takes back nothing that the folder wants. Returns false if another job was faster.
  */
 export async function announce (
   send: StreamCall, { checkout, marking, merge, plan }: Prepared, opposed: Pending[]
 ): Promise<boolean> {
   if (checkout === null || opposed.length === 0) return true
-  const wanted = plan.changes.filter((change) => opposed.some(({ agreed }) => agreed.has(keyOf(change))))
+  const wanted = plan.changes.filter((change) => opposed.some(({ touched }) => touched.has(keyOf(change))))
   try {
     await storeMark(callOf(send), marking!, merge.entriesWithout(wanted))
     return true
