@@ -1,0 +1,83 @@
+import { readdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import t, { type Test } from 'tap'
+import { bearer, files, tokenOf } from '../../test/auth/files.ts'
+import { matches } from '../../test/support/matches.ts'
+import { startNode } from '../../test/support/node.ts'
+import { tempDir } from '../../test/support/temp-dir.ts'
+import { waitFor } from '../../test/support/wait-for.ts'
+import type { Adapter } from './adapter.ts'
+import { testClients } from './case.ts'
+import { FaultProxy, hangUp } from './fault-proxy.ts'
+import type { Replica } from './replica.ts'
+
+const policy = { identities: { admin: { read: ['*'], write: ['*'], admin: true }, app: { read: ['*'] } } }
+const node = await startNode(t, files(t, { tokens: ['admin', 'app'], users: ['app'], policy }).config)
+const admin = bearer('admin')
+await node.post('/tenants', { name: 'acme' }, admin)
+await node.post('/tenants', { name: 'acme/production' }, admin)
+await node.post('/tenants/acme/collections', { name: 'web', shared: true }, admin)
+await node.put('/tenants/acme/collections/web/keys/workers', { data: 4 }, admin)
+
+const token = tokenOf('app')
+const inherited = [{ collection: 'web', key: 'workers', text: '4' }]
+/** An empty variable counts as unset. */
+const unset = Object.fromEntries([
+  ...['TOKEN', 'TOKEN_FILE', 'USER', 'CALL_CA', 'CALL_CERT', 'CALL_KEY', 'CACHE'].map((name) => `CHANGEWELL_${name}`),
+  'HOME', 'USERPROFILE', 'XDG_CACHE_HOME',
+].map((name) => [name, '']))
+
+async function connect (t: Test, adapter: Adapter, variables: object, timeoutMs = 60_000): Promise<Replica> {
+  const replica = adapter.replica(t)
+  const environment = { ...unset, CHANGEWELL_URL: node.url, HOME: tempDir(t), ...variables }
+  await replica.call('connect', { tenant: 'acme/production', environment, timeoutMs })
+  return replica
+}
+
+testClients('connect takes its credentials from the environment, and inherits', async (t, adapter) => {
+  const tokenFile = join(tempDir(t), 'token')
+  writeFileSync(tokenFile, `${token}\n`)
+  for (const variables of [{ CHANGEWELL_TOKEN: token }, { CHANGEWELL_TOKEN_FILE: tokenFile }, { CHANGEWELL_USER: 'app:app' }]) {
+    matches(t, await (await connect(t, adapter, variables)).dump(), inherited, Object.keys(variables)[0])
+  }
+  await t.rejects(connect(t, adapter, {}), { code: 'UNAUTHENTICATED' })
+})
+
+testClients('connect keeps one copy for each list of URLs', async (t, adapter) => {
+  const [proxy, other] = [await FaultProxy.open(t, node.url), await FaultProxy.open(t, node.url)]
+  other.fault = hangUp
+  const variables = { CHANGEWELL_URL: `${proxy.url},${other.url}`, CHANGEWELL_TOKEN: token, HOME: tempDir(t) }
+  await (await connect(t, adapter, variables)).close()
+  proxy.fault = hangUp
+  const offline = await connect(t, adapter, { ...variables, CHANGEWELL_URL: `${other.url},${proxy.url}` })
+  matches(t, [await offline.status(), await offline.dump()], [{ state: 'stale' }, inherited])
+  await t.rejects(connect(t, adapter, { ...variables, CHANGEWELL_URL: other.url }, 500), { code: /^(UNREACHABLE|INVALID_RESPONSE)$/ })
+})
+
+testClients('connect stores its copy in the cache folder', async (t, adapter) => {
+  for (const [name, path] of [['HOME', '.cache/changewell'], ['XDG_CACHE_HOME', 'changewell'], ['CHANGEWELL_CACHE', '']] as const) {
+    const folder = tempDir(t)
+    await (await connect(t, adapter, { CHANGEWELL_TOKEN: token, [name]: folder })).close()
+    t.match(readdirSync(join(folder, path), { recursive: true }).join('\n'), /^[^/]+\/replica-[0-9a-f]{16}$/m, name)
+  }
+  matches(t, await (await connect(t, adapter, { CHANGEWELL_TOKEN: token, HOME: '' })).dump(), inherited)
+  await waitFor(() => adapter.log.includes('CHANGEWELL_CACHE'), 'the warning that there is no copy on disk')
+})
+
+testClients('connect names a wrong variable, but no secret', async (t, adapter) => {
+  const [missing, present] = [join(tempDir(t), 'missing'), join(tempDir(t), 'present')]
+  writeFileSync(present, token)
+  for (const [name, variables] of [
+    ['CHANGEWELL_USER', { CHANGEWELL_TOKEN: token, CHANGEWELL_USER: `app:${token}` }],
+    ['CHANGEWELL_TOKEN_FILE', { CHANGEWELL_TOKEN: token, CHANGEWELL_TOKEN_FILE: present }],
+    ['CHANGEWELL_USER', { CHANGEWELL_USER: token }],
+    ['CHANGEWELL_TOKEN_FILE', { CHANGEWELL_TOKEN_FILE: missing }],
+    ['CHANGEWELL_CALL_CA', { CHANGEWELL_CALL_CA: missing }],
+    ['CHANGEWELL_CALL_KEY', { CHANGEWELL_CALL_CERT: present }],
+    ['CHANGEWELL_URL', { CHANGEWELL_URL: node.url.replace('http://', `ftp://app:${token}@`) }],
+  ] as const) {
+    const { message } = await connect(t, adapter, variables, 2000).then(() => ({ message: 'no error' }), (error) => error)
+    t.ok(message.includes(name), message)
+    t.notOk(`${message} ${adapter.log}`.includes(token))
+  }
+})
