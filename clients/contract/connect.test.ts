@@ -16,7 +16,8 @@ const node = await startNode(t, files(t, { tokens: ['admin', 'app'], users: ['ap
 const admin = bearer('admin')
 await node.post('/tenants', { name: 'acme' }, admin)
 await node.post('/tenants', { name: 'acme/production' }, admin)
-await node.post('/tenants/acme/collections', { name: 'web', shared: true }, admin)
+await node.post('/tenants/acme/collections', { name: 'web' }, admin)
+await node.request('PUT', '/tenants/acme/collections/web/sharing', undefined, admin)
 await node.put('/tenants/acme/collections/web/keys/workers', { data: 4 }, admin)
 
 const token = tokenOf('app')
