@@ -44,9 +44,13 @@ func parseAddress(text string) (address, error) {
 	}
 	if credentials != "" {
 		user, password, _ := strings.Cut(credentials, ":")
-		result.authorization = "Basic " + base64.StdEncoding.EncodeToString([]byte(unescape(user+":"+password)))
+		result.authorization = basicAuthorization(unescape(user + ":" + password))
 	}
 	return result, nil
+}
+
+func basicAuthorization(userAndPassword string) string {
+	return "Basic " + base64.StdEncoding.EncodeToString([]byte(userAndPassword))
 }
 
 // unescape keeps a percent sign that starts no escape.

@@ -64,6 +64,9 @@ func newClient(options *Options) (*client, error) {
 		if err != nil {
 			return nil, err
 		}
+		if options.user != "" {
+			node.authorization = basicAuthorization(options.user)
+		}
 		// A random order spreads the replicas over the cluster.
 		c.nodes = slices.Insert(c.nodes, rand.N(len(c.nodes)+1), node)
 	}

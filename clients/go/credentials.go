@@ -59,6 +59,12 @@ func newTransport(options *Options, isReconnecting bool) (*http.Transport, error
 	transport.DisableCompression = true
 	config := cmp.Or(transport.TLSClientConfig, &tls.Config{})
 	transport.TLSClientConfig = config
+	// A clone can offer HTTP/2 that it cannot speak: https://go.dev/issue/39302. With HTTP/2,
+	// the end of a silent request would also leave its dead connection in the pool.
+	transport.Protocols = new(http.Protocols)
+	transport.Protocols.SetHTTP1(true)
+	transport.TLSNextProto = nil
+	config.NextProtos = slices.DeleteFunc(slices.Clone(config.NextProtos), func(name string) bool { return name == "h2" })
 	if isReconnecting {
 		// After a restart, the node then serves its other callers first.
 		config.NextProtos = slices.Concat(config.NextProtos, []string{"http/1.1", "changewell-reconnect"})

@@ -11,6 +11,7 @@ import (
 
 // Decode stores a collection in a struct or a map, as [json.Unmarshal] stores an object with
 // one member for each key. Fields without a key keep their values, so they can have defaults.
+// A [time.Duration] takes a string such as "5s", or a number of nanoseconds.
 // Decode opens the sealed values for which target has a place. A missing collection is an error.
 func (s *Snapshot) Decode(collection string, target any) error {
 	kind := reflect.Indirect(reflect.ValueOf(target)).Kind()
@@ -52,12 +53,16 @@ func (s *Snapshot) Unseal(collection, key string, target any) error {
 
 // unmarshal keeps secrets out of its error, which a validator would report to all readers.
 func unmarshal(place string, text []byte, target any, hasSecret bool) error {
-	err := json.Unmarshal(text, target)
+	err := decodeJSON(text, target)
 	if err == nil {
 		return nil
 	}
 	if mismatch, ok := err.(*json.UnmarshalTypeError); ok {
-		return fmt.Errorf("%s is not a valid %s", strings.TrimSuffix(place+"/"+mismatch.Field, "/"), mismatch.Type)
+		example := ""
+		if mismatch.Type == durationType {
+			example = `, such as "5s" or "1h30m"`
+		}
+		return fmt.Errorf("%s is not a valid %s%s", strings.TrimSuffix(place+"/"+mismatch.Field, "/"), mismatch.Type, example)
 	}
 	if hasSecret {
 		return fmt.Errorf("%s does not fit %T: %T (the message could quote a sealed value)", place, target, err)
@@ -72,14 +77,6 @@ func hasPlace(target any, key string) bool {
 	err := decoder.Decode(reflect.New(reflect.TypeOf(target).Elem()).Interface())
 	// The package has no type for this error.
 	return err == nil || !strings.Contains(err.Error(), "unknown field")
-}
-
-func objectOf(members map[string]json.RawMessage) []byte {
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(members) // An error leaves an empty text, which cannot be decoded.
-	return text.Bytes()
 }
 
 func isSealed(value Value) bool { return strings.HasPrefix(value.Text, `{"$sealed":`) }

@@ -10,7 +10,7 @@ import (
 // Error is an error response of a node, or a failure of the replica.
 type Error struct {
 	// Code is from the server's list of errors, such as TENANT_NOT_FOUND, or one of these:
-	//   - INVALID_OPTION: the options are wrong
+	//   - INVALID_OPTION: the options, the variables or the values of a local replica are wrong
 	//   - UNREACHABLE: the connection has failed
 	//   - INVALID_RESPONSE: the response is damaged, or is not from a node
 	//   - INHERITANCE_UNSUPPORTED: inheritance needs a newer node
@@ -36,6 +36,12 @@ func (e *Error) Unwrap() error { return e.cause }
 func errorf(code, format string, args ...any) *Error {
 	err := fmt.Errorf(format, args...)
 	return &Error{Code: code, Message: err.Error(), cause: errors.Unwrap(err)}
+}
+
+func closedError() *Error { return errorf("CLOSED", "The replica was closed") }
+
+func rejectionOf(revision int64, reason error) *Error {
+	return errorf("REJECTED", "The program rejects revision %d: %w", revision, reason)
 }
 
 func problemOf(err error) *Error {

@@ -17,6 +17,7 @@ import (
 const (
 	saveInterval    = time.Minute
 	abandonedAfter  = 3 * saveInterval
+	checkInterval   = 2 * time.Second
 	compactBytesMin = 1 << 20
 )
 
@@ -29,6 +30,9 @@ type copyFile struct {
 	saved           *Snapshot
 	header          []byte // identifies the file that this process has created, or is nil
 	size, firstSize int
+	hasFailed       bool
+	changedRevision int64 // the revision of the last change in saved
+	shared          sharedFile
 }
 
 func newCopyFile(folder, copyName string, inherit bool) *copyFile {
@@ -43,6 +47,7 @@ func newCopyFile(folder, copyName string, inherit bool) *copyFile {
 func (f *copyFile) load() (*Snapshot, error) {
 	content, err := os.ReadFile(f.path)
 	f.saved = decodeFile(f.copyName, content)
+	f.changedRevision = f.saved.revision
 	return f.saved, unlessMissing(err)
 }
 
@@ -51,23 +56,41 @@ func (f *copyFile) save(next *Snapshot) (err error) {
 	isSameData := next.origin == f.saved.origin && len(next.tablesChangedSince(f.saved)) == 0
 	isRecent := next.confirmedAt.Sub(f.saved.confirmedAt) < saveInterval
 	switch {
-	case next == f.saved, f.header == nil && isSameData && isRecent:
+	case !f.hasFailed && (next == f.saved || f.header == nil && isSameData && isRecent):
 		return nil
 	case !next.hasCopy():
 		f.header = nil
 		err = unlessMissing(os.Remove(f.path))
-	case f.header == nil || f.size > max(compactBytesMin, 2*f.firstSize):
+	// A check cannot compare the revisions of another history with those of the file.
+	case f.header == nil || next.origin != f.saved.origin || next.revision < f.saved.revision || f.size > max(compactBytesMin, 2*f.firstSize):
 		err = f.replace(next)
 	default:
 		err = f.append(next)
 	}
-	if err != nil {
-		// The end of the file may be damaged, so the next attempt creates a new file.
-		f.header = nil
-		return fmt.Errorf("the copy on disk is out of date: %w", err)
+	if err == nil {
+		f.saved = next
+		if !isSameData {
+			f.changedRevision = next.revision
+		}
 	}
-	f.saved = next
-	return nil
+	return f.outcome(err)
+}
+
+// takeOver replaces the file if the process that has created it has ended or is behind.
+func (f *copyFile) takeOver(revision int64) error {
+	if !f.saved.hasCopy() || !f.shared.isBehind(f.path, f.header, revision, f.saved.confirmedAt) {
+		return nil
+	}
+	return f.outcome(f.replace(f.saved))
+}
+
+func (f *copyFile) outcome(err error) error {
+	if f.hasFailed = err != nil; !f.hasFailed {
+		return nil
+	}
+	// The end of the file may be damaged, so the next attempt creates a new file.
+	f.header = nil
+	return fmt.Errorf("the copy on disk is out of date: %w", err)
 }
 
 // append needs no sync, because a node still has the changes.
@@ -82,12 +105,8 @@ func (f *copyFile) append(next *Snapshot) error {
 		f.size += written
 		return errors.Join(err, file.Close())
 	}
-	file.Close()
-	// Another process has replaced the file, and updates it as long as it runs.
-	if isOlder(f.path, abandonedAfter) {
-		return f.replace(next)
-	}
-	return nil
+	// Another process has replaced the file. If that process does not update it, takeOver does.
+	return file.Close()
 }
 
 func (f *copyFile) replace(next *Snapshot) error {

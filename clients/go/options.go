@@ -12,7 +12,7 @@ const NoWait time.Duration = -1
 // Without this wait, a bad value on disk could end each start of a program before the undo arrives.
 const waitForCurrentDefault = 2 * time.Second
 
-// Options configures a [Replica]. URLs and Tenant are required.
+// Options configures a [Replica]. Tenant is required, and [Open] also requires URLs.
 type Options struct {
 	// URLs lists nodes of one cluster. The replica uses a random one until it fails.
 	URLs []string
@@ -55,10 +55,18 @@ type Options struct {
 	// failed connection or report.
 	CertFile, KeyFile string
 	// Transport is the template for connections, for example with a proxy or a dialer.
+	// The replica always uses HTTP/1.1.
 	Transport *http.Transport
 
 	// Logger receives the choice of a ring, and problems. The default is [slog.Default].
 	Logger *slog.Logger
+
+	// NoInherit and NoFolder turn off the inheritance and the copy on disk of [Connect].
+	NoInherit, NoFolder bool
+	// Getenv reads the variables of [Connect]. The default is [os.Getenv].
+	Getenv func(name string) string
+
+	user string // name:password from CHANGEWELL_USER
 }
 
 // Consumer identifies a replica in the list of the consumers of its tenant.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strconv"
@@ -18,6 +19,7 @@ type Provider struct {
 
 // Provider returns a collection as a source for koanf, with its sealed values opened.
 // A delimiter that is not empty nests the keys: with ".", "db.port" is the member "port" of "db".
+// If both keys set this member, the nearer tenant wins, and in the same tenant the longer key.
 func (s *Snapshot) Provider(collection, delimiter string) Provider {
 	return Provider{s, collection, delimiter}
 }
@@ -28,20 +30,63 @@ func (p Provider) Read() (map[string]any, error) {
 	if err := p.snapshot.Decode(p.collection, &texts); err != nil {
 		return nil, err
 	}
-	root := map[string]any{}
-	// In this order, the key "db.port" overrides a member of the key "db".
-	for _, key := range slices.Sorted(maps.Keys(texts)) {
+	values := map[string]any{}
+	for key, text := range texts {
 		var value any
-		decoder := json.NewDecoder(bytes.NewReader(texts[key]))
+		decoder := json.NewDecoder(bytes.NewReader(text))
 		decoder.UseNumber()
 		if err := decoder.Decode(&value); err != nil {
 			return nil, err
 		}
-		if !p.insert(root, key, withNumbers(value)) {
+		values[key] = withNumbers(value)
+	}
+	// In this order, the key "db.port" overrides a member of the key "db".
+	keys := slices.Sorted(maps.Keys(values))
+	root := map[string]any{}
+	for _, key := range slices.DeleteFunc(keys, func(key string) bool { return p.isOverridden(key, values) }) {
+		if !p.insert(root, key, values[key]) {
 			return nil, fmt.Errorf("%s/%s is nested in a value that is not an object", p.collection, key)
 		}
 	}
 	return root, nil
+}
+
+// isOverridden reports whether a nearer tenant sets the path of a key in the value of a shorter key.
+func (p Provider) isOverridden(key string, values map[string]any) bool {
+	own, _ := p.snapshot.Get(p.collection, key)
+	for outerKey, rest := range p.splits(key) {
+		// All sources are ancestors of one tenant, so the longer name is nearer.
+		if outer, _ := p.snapshot.Get(p.collection, outerKey); len(outer.From) > len(own.From) && p.sets(values[outerKey], rest) {
+			return true
+		}
+	}
+	return false
+}
+
+// sets reports whether a value has a member at the path, or leaves no place for one.
+func (p Provider) sets(value any, path string) bool {
+	object, isObject := value.(map[string]any)
+	if _, exists := object[path]; exists || !isObject {
+		return true
+	}
+	for name, rest := range p.splits(path) {
+		if child, exists := object[name]; exists && p.sets(child, rest) {
+			return true
+		}
+	}
+	return false
+}
+
+// splits yields the parts before and after each delimiter.
+func (p Provider) splits(path string) iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		for at := range len(path) {
+			rest, isDelimiter := strings.CutPrefix(path[at:], p.delimiter)
+			if p.delimiter != "" && isDelimiter && !yield(path[:at], rest) {
+				return
+			}
+		}
+	}
 }
 
 // ReadBytes returns the result of Read as JSON.

@@ -1,7 +1,7 @@
 // Package changewell keeps a copy of a Changewell tenant in memory and on disk.
 //
-// [Open] returns a [Replica], which follows all changes. A program reads from a [Snapshot],
-// which never changes and needs no network. To write, use the HTTP API.
+// [Connect] returns a [Replica], which follows all changes. A program reads from a [Snapshot],
+// which never changes and needs no network. Tests use [NewLocal]. To write, use the HTTP API.
 package changewell
 
 import (
@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
+	"math"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -44,6 +45,7 @@ type Replica struct {
 	ring          string
 	hasStoredCopy bool // the replica has started with the copy on disk
 	reporter      *reporter
+	log           *problemLog
 	stop          context.CancelFunc
 	closing       sync.Once
 	snapshot      atomic.Pointer[Snapshot] // replaced only with mu
@@ -54,6 +56,7 @@ type Replica struct {
 
 	mu             sync.Mutex
 	changed        chan struct{} // closed and replaced after each update
+	updates        int
 	state          State
 	problem        *Error
 	storageProblem error
@@ -90,9 +93,10 @@ func Open(ctx context.Context, options Options) (*Replica, error) {
 		}
 		options.Logger.Info("changewell: picked a ring", "host", host, "reads", cmp.Or(r.ring, options.Tenant))
 	}
-	r.reporter = newReporter(client)
+	r.reporter, r.log = newReporter(client), newProblemLog(options.Logger)
 	r.snapshot.Store(&Snapshot{})
 	loadErr := r.load()
+	r.log.observe(0, r.state, nil)
 
 	var running context.Context
 	running, r.stop = context.WithCancel(context.Background())
@@ -104,9 +108,13 @@ func Open(ctx context.Context, options Options) (*Replica, error) {
 		_ = r.close(problem.Code == "REJECTED")
 		return nil, problem
 	}
+	r.log.flush()
 	// A short program can end before a goroutine has written the file.
 	_ = r.save()
-	go r.keepSaving(running)
+	if r.file != nil {
+		go r.keepSaving(running)
+		go r.keepChecking(running)
+	}
 	return r, nil
 }
 
@@ -269,6 +277,9 @@ func (r *Replica) close(hasFailed bool) error {
 		r.update(func() { r.state = Closed })
 		r.stop()
 		r.reporter.finish(last, hasFailed)
+		if r.save() == nil {
+			r.takeOver(math.MaxInt64)
+		}
 	})
 	return r.save()
 }
@@ -282,15 +293,43 @@ func (r *Replica) keepSaving(ctx context.Context) {
 	}
 }
 
+// keepChecking gives another process one interval to save each change.
+func (r *Replica) keepChecking(ctx context.Context) {
+	for revision := int64(0); sleep(ctx, checkInterval); {
+		revision = r.takeOver(revision)
+	}
+}
+
+// takeOver replaces the file of another process if it lacks the changes up to a revision.
+// It returns the revision of the last saved change.
+func (r *Replica) takeOver(revision int64) (changed int64) {
+	_ = r.useFile(func(problem error) error {
+		changed = r.file.changedRevision
+		if problem != nil {
+			return problem
+		}
+		return r.file.takeOver(min(revision, changed))
+	})
+	return changed
+}
+
 func (r *Replica) save() error {
+	return r.useFile(func(error) error { return r.file.save(r.Snapshot().withoutTrial()) })
+}
+
+// useFile runs a task with fileMu. The task gets the storage problem, and returns the new one.
+func (r *Replica) useFile(task func(problem error) error) error {
 	if r.file == nil {
 		return nil
 	}
 	r.fileMu.Lock()
 	defer r.fileMu.Unlock()
-	err := r.file.save(r.Snapshot().withoutTrial())
-	if err != nil {
-		r.options.Logger.Warn("changewell: cannot save the copy", "error", err)
+	before := r.Status().StorageProblem
+	err := task(before)
+	if err != nil && before == nil {
+		r.options.Logger.Warn("changewell: cannot save the copy", "folder", r.options.Folder, "error", err)
+	} else if err == nil && before != nil {
+		r.options.Logger.Warn("changewell: the copy is saved again")
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

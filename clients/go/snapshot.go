@@ -2,7 +2,6 @@ package changewell
 
 import (
 	"cmp"
-	"encoding/json"
 	"iter"
 	"maps"
 	"slices"
@@ -21,8 +20,8 @@ type Value struct {
 	ttlSeconds int64
 }
 
-// Decode stores the value in target, like [json.Unmarshal].
-func (v Value) Decode(target any) error { return json.Unmarshal([]byte(v.Text), target) }
+// Decode stores the value in target, by the rules of [Snapshot.Decode].
+func (v Value) Decode(target any) error { return decodeJSON([]byte(v.Text), target) }
 
 // Change is a key that differs between two snapshots.
 type Change struct {

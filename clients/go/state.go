@@ -92,7 +92,7 @@ func (r *Replica) hold(next progress, reason error, rejected, refusal *rejection
 		tenantID:  candidate.origin.tenantID,
 		isReload:  next.isReload || r.held != nil && r.held.isReload,
 	}
-	problem := errorf("REJECTED", "The program rejects revision %d: %w", candidate.revision, reason)
+	problem := rejectionOf(candidate.revision, reason)
 	r.update(func() {
 		r.refusal = refusal
 		r.setProblem(problem, held)
@@ -171,17 +171,16 @@ func (r *Replica) nextReport() *report {
 // update runs change with mu unless the replica is closed, and wakes all waiters.
 func (r *Replica) update(change func()) {
 	r.mu.Lock()
-	before := r.problem
 	if r.state != Closed {
 		change()
 		close(r.changed)
 		r.changed = make(chan struct{})
 	}
-	after := r.problem
+	r.updates++
+	number, state, problem := r.updates, r.state, r.problem
 	r.mu.Unlock()
-	if after != nil && (before == nil || before.Code != after.Code) {
-		r.options.Logger.Warn("changewell: replica is not current", "code", after.Code, "reason", after.Message)
-	}
+	// A handler of the logger may call Status.
+	r.log.observe(number, state, problem)
 }
 
 // waitUntil calls condition with mu after each update.
@@ -194,7 +193,7 @@ func (r *Replica) waitUntil(ctx context.Context, condition func() bool) error {
 			return nil
 		}
 		if state == Closed {
-			return errorf("CLOSED", "The replica was closed")
+			return closedError()
 		}
 		select {
 		case <-changed:

@@ -34,6 +34,9 @@ type call struct {
 	WaitForCurrentMs                             *int64
 	TimeoutMs                                    int64
 	Value                                        any
+	Environment                                  map[string]string
+	Values                                       map[string]map[string]string
+	File, Text                                   string
 }
 
 // handle is a replica with its recorded steps.
@@ -43,6 +46,7 @@ type handle struct {
 	opened  chan struct{}
 	resumed chan struct{}
 	replica *changewell.Replica
+	local   *changewell.Local
 
 	mu        sync.Mutex
 	seen      *changewell.Snapshot
@@ -63,7 +67,7 @@ func main() {
 		if c.Call == "crash" {
 			panic("the adapter crashes")
 		}
-		if c.Call == "open" {
+		if c.Call == "open" || c.Call == "connect" || c.Call == "local" {
 			ctx, cancel := context.WithCancel(context.Background())
 			handles[c.Replica] = &handle{ctx: ctx, cancel: cancel, opened: make(chan struct{}), steps: []object{}}
 			handles[c.Replica].resumed = make(chan struct{})
@@ -107,7 +111,7 @@ func (h *handle) run(c call) (any, error) {
 	ctx, cancel := context.WithTimeout(h.ctx, time.Duration(c.TimeoutMs)*time.Millisecond)
 	defer cancel()
 	switch c.Call {
-	case "open":
+	case "open", "connect", "local":
 		return h.open(ctx, c)
 	case "close":
 		h.cancel()
@@ -141,6 +145,10 @@ func (h *handle) run(c call) (any, error) {
 		started := make(chan struct{})
 		go h.listen(c.Fault, sync.OnceFunc(func() { close(started) }))
 		<-started
+	case "localSet":
+		return nil, h.local.Set(c.Collection, c.Key, json.RawMessage(c.Text))
+	case "localDelete":
+		return nil, h.local.Delete(c.Collection, c.Key)
 	case "resume":
 		close(h.resumed)
 	case "confirm":
@@ -176,12 +184,37 @@ func (h *handle) open(ctx context.Context, c call) (result any, err error) {
 	if c.RejectText != "" {
 		options.Validate = func(candidate *changewell.Snapshot) error { return h.validate(candidate, c.RejectText) }
 	}
-	if h.replica, err = changewell.Open(ctx, options); err != nil {
+	switch c.Call {
+	case "open":
+		h.replica, err = changewell.Open(ctx, options)
+	case "connect":
+		options.Getenv = func(name string) string { return c.Environment[name] }
+		h.replica, err = changewell.Connect(ctx, options)
+	default:
+		if h.local, err = newLocal(c, options); err == nil {
+			h.replica = h.local.Replica
+		}
+	}
+	if err != nil {
 		return nil, err
 	}
 	h.seen = h.replica.Snapshot()
 	go h.record()
 	return h.status(), nil
+}
+
+func newLocal(c call, options changewell.Options) (*changewell.Local, error) {
+	if c.File != "" {
+		return changewell.NewLocalFromFile(c.File, c.Collection, options)
+	}
+	values := changewell.Values{}
+	for name, texts := range c.Values {
+		values[name] = object{}
+		for key, text := range texts {
+			values[name][key] = json.RawMessage(text)
+		}
+	}
+	return changewell.NewLocal(values, options)
 }
 
 func dial(ctx context.Context, network, address string) (net.Conn, error) {
