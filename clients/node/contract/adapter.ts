@@ -7,8 +7,8 @@ import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import {
-  ChangewellError, Client, openReplica, RawJson, type ConsumerOptions, type Index, type Replica, type Step,
-  type PutOptions, type Transaction, type View,
+  ChangewellError, Client, connect, localReplica, openReplica, RawJson, type ConsumerOptions, type Index,
+  type LocalReplica, type Replica, type Step, type PutOptions, type Transaction, type View,
 } from '../src/index.ts'
 import { leaseCalls, type LeaseCall } from './lease-calls.ts'
 
@@ -41,6 +41,9 @@ interface Call extends LeaseCall {
   message?: string
   idempotencyKey?: string
   body: Transaction
+  environment: Record<string, string>
+  values?: Record<string, Record<string, string>>
+  file?: string
 }
 
 interface Opened {
@@ -64,6 +67,7 @@ if (settings.hosts !== undefined) {
 }
 
 const opened = new Map<string, Opened>()
+const locals = new Map<string, LocalReplica>()
 /** Ends `open` when the harness closes a replica that is not open yet. */
 const opening = new Map<string, AbortController>()
 /** Emits the name of a replica whose listener can continue. */
@@ -73,6 +77,25 @@ function find (name: string): Opened {
   const found = opened.get(name)
   if (found === undefined) throw new Error(`no open replica ${name}`)
   return found
+}
+
+/** Records the steps of an open replica, and returns its status. */
+function record (name: string, replica: Replica, validated: number[]): object {
+  const steps: Step[] = []
+  replica.on('change', (step) => { steps.push(step) })
+  opened.set(name, { replica, steps, validated, indexes: new Map() })
+  return replica.status
+}
+
+function validatorOf ({ rejectText }: Call, validated: number[]): ((view: View) => void) | undefined {
+  if (rejectText === undefined) return undefined
+  return (view) => {
+    validated.push(view.revision)
+    for (const [collection, values] of view.collections) {
+      const invalid = [...values.keys()].find((key) => values.entry(key)!.text === rejectText)
+      if (invalid !== undefined) throw new Error(`${collection}/${invalid} is invalid`)
+    }
+  }
 }
 
 async function answer (call: Call): Promise<void> {
@@ -98,13 +121,6 @@ const calls: Record<string, (call: Call) => unknown> = {
     const timer = setTimeout(() => closing.abort(), timeoutMs ?? 10_000)
     const fileOf = (path: string | undefined) => path === undefined ? undefined : () => readFile(path, 'utf8')
     const validated: number[] = []
-    const validate = (view: View): void => {
-      validated.push(view.revision)
-      for (const [collection, values] of view.collections) {
-        const invalid = [...values.keys()].find((key) => values.entry(key)!.text === call.rejectText)
-        if (invalid !== undefined) throw new Error(`${collection}/${invalid} is invalid`)
-      }
-    }
     const replica = await openReplica({
       url: urls,
       tenant,
@@ -119,14 +135,37 @@ const calls: Record<string, (call: Call) => unknown> = {
       key: fileOf(key),
       proxy: settings.proxy,
       onForbidden,
-      validate: call.rejectText === undefined ? undefined : validate,
+      validate: validatorOf(call, validated),
       waitForCurrentMs: call.waitForCurrentMs,
       signal: closing.signal,
     }).finally(() => clearTimeout(timer))
-    const steps: Step[] = []
-    replica.on('change', (step) => { steps.push(step) })
-    opened.set(name, { replica, steps, validated, indexes: new Map() })
-    return replica.status
+    return record(name, replica, validated)
+  },
+
+  async connect ({ replica: name, tenant, environment, timeoutMs }) {
+    return record(name, await connect({ tenant, environment, signal: AbortSignal.timeout(timeoutMs!) }), [])
+  },
+
+  async local (call) {
+    const { replica: name, values = {}, file, collection } = call
+    const validated: number[] = []
+    const validate = validatorOf(call, validated)
+    const raw = (keys: object): object => toObject(Object.entries(keys).map(([key, text]) => [key, new RawJson(text)]))
+    const local = await (file === undefined
+      ? localReplica(Object.fromEntries(Object.entries(values).map(([each, keys]) => [each, raw(keys)])), { validate })
+      : localReplica(file, { validate, collection }))
+    locals.set(name, local)
+    return record(name, local.replica, validated)
+  },
+
+  async localSet ({ replica, collection, key, text }) {
+    await locals.get(replica)!.set(collection, key!, new RawJson(text))
+    return null
+  },
+
+  async localDelete ({ replica, collection, key }) {
+    await locals.get(replica)!.delete(collection, key!)
+    return null
   },
 
   status: ({ replica }) => find(replica).replica.status,

@@ -46,6 +46,7 @@ export class ChangewellError extends Error {
    * - `LOCK_LOST`: the key of a lock was deleted or overwritten, or its tenant was renamed
    * - `REJECTED`: the option `validate` has rejected a state
    * - `UNSEAL_FAILED`: a sealed value cannot be opened
+   * - `LOCAL_REPLICA`: a replica from `localReplica` cannot write or lock
    * - `CLOSED`: the replica was closed, or the holder has ended its lease or lock
    */
   readonly code: string

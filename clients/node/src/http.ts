@@ -37,7 +37,7 @@ export interface ConnectionOptions {
   key?: Source | undefined
   /**
    * URL of an HTTP proxy for all requests, such as `http://user:password@proxy:3128`. An empty text means no proxy. The
-   * client reads no environment variables, but you can pass `process.env.HTTPS_PROXY`.
+   * client reads no proxy variables, but you can pass `process.env.HTTPS_PROXY`.
    */
   proxy?: string | undefined
 }

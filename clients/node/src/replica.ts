@@ -13,6 +13,7 @@ import { Http, type ConnectionOptions } from './http.ts'
 import type { Lease, LeaseInfo, LeaseOptions } from './lease.ts'
 import type { Call } from './listeners.ts'
 import type { Lock, LockOptions } from './lock.ts'
+import { isLasting, ProblemLog } from './problem-log.ts'
 import { Reporter } from './reporter.ts'
 import { RingChoice } from './rings.ts'
 import type { State, Status } from './status.ts'
@@ -65,6 +66,11 @@ export interface ReplicaOptions extends ConnectionOptions {
   validate?: Validate | undefined
   /** With `clear`, the replica deletes its copy when the server denies access (403). Default: `keep`. */
   onForbidden?: 'keep' | 'clear' | undefined
+  /**
+   * The replica emits a process warning when a lasting problem starts, and when it ends. Set false if your program
+   * logs the event `status` itself.
+   */
+  logProblems?: boolean | undefined
   /** Limits the time to wait for the first copy, and for `current`. It has no effect after the replica is open. */
   signal?: AbortSignal | undefined
 }
@@ -99,6 +105,7 @@ export class Replica extends EventEmitter<Events> {
   readonly #consumer: Consumer | null
   readonly #reporter: Reporter
   readonly #validation: Validation | null
+  readonly #log: ProblemLog | null
   readonly #closing = new AbortController()
   readonly #collections = new Map<string, Collection>()
   /** Open change streams. */
@@ -114,23 +121,23 @@ export class Replica extends EventEmitter<Events> {
   #isNewConnection = false
   #haveAllUrlsFailed = false
 
-  private constructor (options: ReplicaOptions, picked: RingChoice | undefined) {
+  private constructor (options: ReplicaOptions, picked: RingChoice | undefined, http = new Http(options)) {
     super()
     assertName('The option "tenant"', options.tenant)
     assertDelay('waitForCurrentMs', options.waitForCurrentMs ?? 0)
-    const http = new Http(options)
     const rings = picked ?? ringChoiceOf(options)
     const inherit = options.inherit === true || rings !== null
     this.ring = rings?.own ?? null
     const copyName = copyNameOf(this.ring ?? options.tenant, inherit)
     this.#options = options
+    this.#log = options.logProblems === false ? null : new ProblemLog(this.ring ?? options.tenant)
     this.#consumer = options.consumer === false ? null : new Consumer(options.consumer ?? {}, inherit)
     this.#reporter = new Reporter(http, this.#consumer?.headers ?? {}, () => this.#nextReport())
     const { validate, decrypt } = options
     this.#validation = validate === undefined ? null : new Validation(this.#copy, validate, decrypt)
     this.#file = options.folder === undefined
       ? null
-      : new CopyFile(options.folder, copyName, this.#copy, () => this.#notify('status', this.status))
+      : new CopyFile(options.folder, copyName, this.#copy, () => this.#handleStorageProblem())
     // The id remains valid if the tenant is renamed. But in another cluster, it can belong to a different tenant, so it
     // is used only while the node of the copy is connected.
     this.#requests = new TenantRequests(http, () => {
@@ -182,13 +189,36 @@ export class Replica extends EventEmitter<Events> {
     }
   }
 
+  /**
+   * See `localReplica`. The replica has no data until the first call of `apply`.
+   *
+   * @param http receives all writes
+   */
+  static local (
+    options: ReplicaOptions, http: Http
+  ): { replica: Replica, apply: (revision: number, update: Update) => Promise<void> } {
+    const replica = new Replica({ ...options, consumer: false }, undefined, http)
+    return { replica, apply: (revision, update) => replica.#applyLocal(revision, update) }
+  }
+
+  async #applyLocal (revision: number, update: Update): Promise<void> {
+    await this.#validation?.check(revision, update, null)
+    const rejection = this.#validation?.rejection
+    this.#validation?.forget()
+    if (this.#state === 'closed') throw closedReplica()
+    if (rejection != null) throw rejection.problem
+    this.#apply(revision, update, null)
+  }
+
   async #open (): Promise<void> {
     await this.#file?.load()
     await this.#validation?.checkStored()
     if (this.#copy.tenant !== null) this.#state = 'stale'
+    this.#log?.setState(this.#state, null)
     this.#consumer?.start(this.#copy.revision)
     void this.#follower.run()
     await (this.#state === 'stale' ? this.#waitForCurrent() : this.#waitForFirstCopy())
+    this.#log?.flush()
   }
 
   async #waitForCurrent (): Promise<void> {
@@ -444,7 +474,10 @@ export class Replica extends EventEmitter<Events> {
     if (this.#validation === null || this.#closing.signal.aborted) return this.#apply(revision, update, trial)
     const { rejection, rejectedTrial } = this.#validation
     const accepted = await this.#validation.check(revision, update, trial)
-    if (this.#validation.rejectedTrial !== rejectedTrial) this.#reporter.request()
+    if (this.#validation.rejectedTrial !== rejectedTrial) {
+      this.#reporter.request()
+      if (this.#validation.rejectedTrial !== null) this.#log?.rejectTrial(this.#validation.rejectedTrial.reason)
+    }
     if (accepted !== null) return this.#apply(revision, accepted.update, accepted.trial)
     if (this.#validation.rejection === rejection || this.#state === 'closed') return
     this.#reporter.request()
@@ -483,6 +516,11 @@ export class Replica extends EventEmitter<Events> {
     this.#publish(this.#state === 'current' ? 'stale' : this.#state, problem, changes)
   }
 
+  #handleStorageProblem (): void {
+    this.#log?.setStorageProblem(this.#file!.problem)
+    this.#notify('status', this.status)
+  }
+
   /** Deletes the copy, in memory and on disk. */
   #clear (): Change[] {
     const changes = this.#copy.clear()
@@ -500,6 +538,7 @@ export class Replica extends EventEmitter<Events> {
     const isSameStatus = this.#state === state && isSameProblem
     this.#state = state
     this.#problem = problem
+    this.#log?.setState(state, problem)
     if (changes.length > 0) {
       const step: Step = { revision: this.#copy.revision, changes }
       const call = this.#consumer?.add(step, before) ?? null
@@ -542,7 +581,7 @@ export class Replica extends EventEmitter<Events> {
       const check = (): void => {
         try {
           if (condition()) resolve()
-          else if (this.#state === 'closed') throw new ChangewellError({ code: 'CLOSED', message: 'The replica was closed' })
+          else if (this.#state === 'closed') throw closedReplica()
           else if (signal?.aborted === true) throw signal.reason
           else return
         } catch (error) {
@@ -558,9 +597,8 @@ export class Replica extends EventEmitter<Events> {
   }
 }
 
-/** Returns true for an error that remains until someone corrects the options, the permissions or the values. */
-function isLasting (problem: ChangewellError | null): boolean {
-  return problem !== null && (isRejection(problem) || problem.code === 'REJECTED')
+function closedReplica (): ChangewellError {
+  return new ChangewellError({ code: 'CLOSED', message: 'The replica was closed' })
 }
 
 /** A program can throw any value, even one that cannot be converted to a text. */

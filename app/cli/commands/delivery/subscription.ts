@@ -127,6 +127,7 @@ export class Subscription {
       tenant: target.tenant,
       folder,
       waitForCurrentMs: currentMs,
+      logProblems: false,
       signal: options.once ? AbortSignal.timeout(onceMs) : undefined,
       // A command that ignores later changes must not delay writers that wait for consumers.
       consumer: options.once
@@ -243,11 +244,12 @@ function folderOf ({ url, cache }: SubscriptionOptions): string | undefined {
 
 /** Prints the start and the end of an outage, and a refusal during it. */
 function logStatus (replica: Replica, tenant: string): void {
-  let last: Partial<Status> = { state: 'current' }
+  let last: Partial<Status> = { state: 'current', storageProblem: null }
   function log (status: Status): void {
     const { state, revision, problem, storageProblem } = status
     const isNewRefusal = problem !== null && problem.code !== last.problem?.code && refusals.includes(problem.code)
-    if (storageProblem !== null && storageProblem !== last.storageProblem) printWarning(storageProblem)
+    if (storageProblem !== null && last.storageProblem === null) printWarning(storageProblem)
+    if (storageProblem === null && last.storageProblem !== null) stderr.write('changewell: the copy is saved again\n')
     if (state === 'current' && last.state !== 'current') stderr.write('changewell: connected again\n')
     if (state === 'stale' && (last.state !== 'stale' || isNewRefusal)) {
       printWarning(`using the copy of revision ${revision}. ${problem === null ? 'No node has responded.' : explain(problem, tenant)}`)

@@ -2,12 +2,14 @@ import { createHash, randomBytes } from 'node:crypto'
 import { mkdir, open, readdir, readFile, rename, rm, stat, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Copy } from '../copy.ts'
+import { onNaturalEnd } from '../natural-end.ts'
 import type { Update } from '../update.ts'
 import { blocksOf, collectionRecord, decode, headerOf, keyRecord, tenantRecord, updateRecords, type WriteRecord } from './format.ts'
+import { SharedFile } from './shared-file.ts'
 
 const minuteMs = 60_000
-/** Another process writes at least once a minute while it uses the file. */
-const abandonedMs = 3 * minuteMs
+/** Another process gets this time to save a change. This process then replaces the file. */
+const checkMs = 2000
 /** After this time, an unfinished file cannot belong to a running process. */
 const unfinishedMs = 60 * minuteMs
 /** Smaller files are not rewritten to save space. */
@@ -33,19 +35,24 @@ export class CopyFile {
   readonly #path: string
   readonly #copy: Copy
   readonly #onProblem: () => void
-  readonly #timer: NodeJS.Timeout
+  readonly #shared: SharedFile
+  readonly #timers: NodeJS.Timeout[]
+  #removeHook: (() => void) | undefined
   /** The file that this process has created, or null. */
   #own: OwnFile | null = null
   /** Changes that are not on disk yet. */
   #pending: Update | null = null
   #writtenAt = 0
-  /** Time of the last check whether another process has replaced the file. */
-  #checkedAt = 0
+  /** The revision of the last change of the copy. */
+  #changedRevision = 0
+  /** The revision that the file must have at the next check, or null if no check is due. */
+  #dueRevision: number | null = null
   #isDue = false
   /** True while the copy contains only a part of the file. It must not be saved then. */
   #isLoading = false
   /** False until the first call of `save`. Until then, the file can contain a copy that could not be read. */
   #isSaved = false
+  #isClosed = false
   #work: Promise<void> | null = null
 
   /**
@@ -58,7 +65,14 @@ export class CopyFile {
     this.#path = join(folder, fileNameOf(tenant))
     this.#copy = copy
     this.#onProblem = onProblem
-    this.#timer = setInterval(() => this.#everyMinute(), minuteMs).unref()
+    this.#shared = new SharedFile(this.#path)
+    let revision = 0
+    const check = (): void => {
+      // After a restore, the revision is lower than before.
+      this.#check(Math.min(revision, this.#changedRevision))
+      revision = this.#changedRevision
+    }
+    this.#timers = [setInterval(() => this.#everyMinute(), minuteMs).unref(), setInterval(check, checkMs).unref()]
   }
 
   /** Loads the file into the copy. The copy remains empty if there is no intact file. */
@@ -69,6 +83,7 @@ export class CopyFile {
       // An administrator may have renamed the file.
       if (this.#copy.tenant?.name !== this.#tenant) this.#copy.clear()
       this.#writtenAt = this.#copy.confirmedAt
+      this.#changedRevision = this.#copy.revision
     } catch (error) {
       this.#copy.clear()
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') this.#report(error)
@@ -79,6 +94,8 @@ export class CopyFile {
   /** Saves an update in the background. Call it after the update is applied. Deletes the file if the copy is empty. */
   save (update: Update): void {
     this.#isSaved = true
+    this.#changedRevision = this.#copy.revision
+    this.#removeHook ??= onNaturalEnd(() => this.#checkAtEnd())
     if (this.#pending === null) this.#pending = update
     else this.#pending.merge(update)
     // After an error, the timer retries.
@@ -92,8 +109,10 @@ export class CopyFile {
 
   /** Finishes all writes. */
   async close (): Promise<void> {
-    clearInterval(this.#timer)
+    for (const timer of this.#timers) clearInterval(timer)
     if (this.#own !== null || (this.problem !== null && this.#isSaved)) this.#start()
+    if (!this.#isClosed) this.#checkAtEnd()
+    this.#isClosed = true
     await this.#work
     await this.#own?.handle.close()
     this.#own = null
@@ -104,6 +123,20 @@ export class CopyFile {
     if (this.problem !== null || this.#copy.confirmedAt > this.#writtenAt) this.#start()
   }
 
+  #checkAtEnd (): void {
+    // The check is new work, after which Node.js would call the hook again.
+    this.#removeHook?.()
+    this.#removeHook = undefined
+    this.#check(this.#changedRevision)
+  }
+
+  /** Replaces the file if it lacks this revision, because the process that has created it has ended or is behind. */
+  #check (revision: number): void {
+    if (this.#isLoading || this.#copy.tenant === null || this.problem !== null) return
+    this.#dueRevision = revision
+    this.#work ??= this.#writeAll()
+  }
+
   #start (): void {
     this.#isDue = true
     this.#work ??= this.#writeAll()
@@ -111,10 +144,7 @@ export class CopyFile {
 
   async #writeAll (): Promise<void> {
     try {
-      while (this.#isDue) {
-        this.#isDue = false
-        await this.#write()
-      }
+      while (this.#isDue || this.#dueRevision !== null) await (this.#isDue ? this.#write() : this.#takeOver())
       this.#work = null
       this.#report(null)
     } catch (error) {
@@ -122,33 +152,28 @@ export class CopyFile {
       await this.#own?.handle.close().catch(() => {})
       this.#own = null
       this.#pending = null
+      this.#dueRevision = null
       this.#work = null
       this.#report(error)
     }
   }
 
   async #write (): Promise<void> {
+    this.#isDue = false
     this.#writtenAt = this.#copy.confirmedAt
     const own = this.#own
     if (this.#copy.tenant === null) return this.#remove()
-    if (own === null || own.bytes > Math.max(compactBytesMin, 2 * own.firstBytes) || await this.#isAbandoned(own)) {
-      return this.#replace()
-    }
+    // The revisions of a reloaded copy can belong to another history, so a check cannot compare them with the file.
+    const isReloaded = this.#pending?.tenant != null
+    if (own === null || isReloaded || own.bytes > Math.max(compactBytesMin, 2 * own.firstBytes)) return this.#replace()
     own.bytes += await append(own.handle, blocksOf(this.#pendingRecords(), this.#copy))
   }
 
-  /** Returns true if another process has replaced the file and no longer updates it. Checks once a minute. */
-  async #isAbandoned ({ header }: OwnFile): Promise<boolean> {
-    if (Date.now() < this.#checkedAt + minuteMs) return false
-    this.#checkedAt = Date.now()
-    const file = await open(this.#path).catch(() => null)
-    if (file === null) return true
-    try {
-      const { buffer } = await file.read(Buffer.alloc(header.length), 0, header.length, 0)
-      return !buffer.equals(header) && (await file.stat()).mtimeMs < Date.now() - abandonedMs
-    } finally {
-      await file.close()
-    }
+  async #takeOver (): Promise<void> {
+    const revision = this.#dueRevision!
+    this.#dueRevision = null
+    const isBehind = await this.#shared.isBehind(this.#own?.header, revision, this.#copy.confirmedAt)
+    if (isBehind && this.#copy.tenant !== null) await this.#replace()
   }
 
   /** Writes the complete copy to a new file, and replaces the old file. */

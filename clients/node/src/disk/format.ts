@@ -10,11 +10,12 @@ import { ByteReader, ByteWriter } from './bytes.ts'
 
 const magic = Buffer.from('CWCOPY1\n')
 /** Length of the magic bytes and of the id of the file. */
-const headerBytes = 16
+export const headerBytes = 16
 /** Length and checksum. */
 const blockHeaderBytes = 8
 /** Flags, revision and time. */
 const blockStartBytes = 17
+export const blockHeadBytes = blockHeaderBytes + blockStartBytes
 const blockBytes = 64 * 1024
 
 const flags = { isContinued: 1, isWhole: 2 }
@@ -98,6 +99,14 @@ function blockOf (records: Buffer, flag: number, { revision, confirmedAt }: Copy
   head.u32(content.length)
   head.u32(crc32(content))
   return Buffer.concat([head.bytes, content])
+}
+
+/** Reads the start of a block without its checksum. Returns null if the bytes start no block. */
+export function readBlockHead (head: Buffer): { bytes: number, isContinued: boolean, revision: number } | null {
+  if (head.length < blockHeadBytes || head.readUInt32BE() < blockStartBytes) return null
+  const reader = new ByteReader(head, blockHeaderBytes)
+  const isContinued = (reader.u8() & flags.isContinued) !== 0
+  return { bytes: blockHeaderBytes + head.readUInt32BE(), isContinued, revision: reader.u64() }
 }
 
 /** Reads all complete steps of a file into an empty copy. Ignores everything after the first damaged block. */
