@@ -84,8 +84,9 @@ async function checkOutput (
   await node.put(`${keysPath}/checkout`, { data: { currency: 'EUR' } })
   const [program, ...args] = await prepare((await codeOf(page, language)).replace('http://localhost:9000', node.url))
   const cwd = tempDir(t)
+  const env = { ...process.env, CHANGEWELL_URL: node.url, CHANGEWELL_CACHE: tempDir(t) }
   const start = () => {
-    const child = spawn(program, args, { cwd, stdio: ['ignore', 'pipe', 'inherit'] })
+    const child = spawn(program, args, { cwd, env, stdio: ['ignore', 'pipe', 'inherit'] })
     t.teardown(() => child.kill('SIGKILL'))
     const output = { child, text: '' }
     child.stdout.setEncoding('utf8').on('data', (text: string) => { output.text += text })
