@@ -217,9 +217,12 @@ export const clientSettings = {
   token: text({ default: '', description: 'Bearer token' }),
   tokenFile: file('File with a bearer token. Commands read it again when it changes.'),
   user: text({ default: '', allowsWhiteSpace: true, description: 'User name and password, separated by a colon. Alternative to a token.' }),
+  cache: file('Folder for the copies on disk of `run`, `sync` and the client libraries. Defaults to `~/.cache/changewell`.'),
   lock: text({ default: '', description: 'Path of the key of a lock in the API, for `--if-lock`. `changewell lock` sets it for its program.' }),
   fencingToken: text({ default: '', description: 'Revision of the key of a lock, for `--if-lock`. `changewell lock` sets it for its program.' }),
-} as Record<'url' | 'callCa' | 'callCert' | 'callKey' | 'token' | 'tokenFile' | 'user' | 'lock' | 'fencingToken', Setting>
+} as Record<
+  'url' | 'callCa' | 'callCert' | 'callKey' | 'token' | 'tokenFile' | 'user' | 'cache' | 'lock' | 'fencingToken', Setting
+>
 
 /** The settings of a node, with defaults applied. */
 export type Config = { [Name in keyof typeof schemas]: typeof schemas[Name]['default'] }
@@ -260,9 +263,9 @@ export function configDirectory (environment: Environment = process.env): string
   return userDirectory(environment.XDG_CONFIG_HOME, '.config', environment)
 }
 
-/** Like `configDirectory`, but for files that commands can create again. */
+/** Like `configDirectory`, but for files that commands can create again. CHANGEWELL_CACHE replaces it. */
 export function cacheDirectory (environment: Environment = process.env): string | null {
-  return userDirectory(environment.XDG_CACHE_HOME, '.cache', environment)
+  return environment.CHANGEWELL_CACHE || userDirectory(environment.XDG_CACHE_HOME, '.cache', environment)
 }
 
 function userDirectory (base: string | undefined, inHome: string, { HOME, USERPROFILE }: Environment): string | null {

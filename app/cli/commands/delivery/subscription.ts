@@ -56,7 +56,7 @@ export function addSubscriptionOptions (command: Command, defaultName: string): 
     .option('--instance <name>', 'Name of this instance in the list of consumers. It also replaces the host name for --rings.', checkLabel)
     .option('--rings <list>', 'Read the ring that the host name picks, or else the tenant. Each percentage includes the rings before it, as in canary=5,early=25.', checkRings)
     .addOption(unsealOption())
-    .option('--cache <folder>', 'Folder for the copy that is used while no node responds (default: ~/.cache/changewell)')
+    .option('--cache <folder>', 'Folder for the copy that is used while no node responds (default: CHANGEWELL_CACHE or ~/.cache/changewell)')
     .option('--no-cache', 'Keep no copy on disk')
 }
 
