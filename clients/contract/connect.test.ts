@@ -2,6 +2,7 @@ import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { bearer, files, tokenOf } from '../../test/auth/files.ts'
+import { authority, leaf, PemFolder } from '../../test/support/certificates.ts'
 import { matches } from '../../test/support/matches.ts'
 import { startNode } from '../../test/support/node.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
@@ -44,6 +45,20 @@ testClients('connect takes its credentials from the environment, and inherits', 
   await t.rejects(connect(t, adapter, {}), { code: 'UNAUTHENTICATED' })
 })
 
+testClients('connect takes its certificates from the environment', async (t, adapter) => {
+  const [pem, ca] = [new PemFolder(t), authority()]
+  const secure = await startNode(t, { ...files(t, { tokens: ['app'] }).config, ...pem.server(leaf(ca)), ...pem.clients([ca], 'required') })
+  for (const name of ['acme', 'acme/production']) await secure.post('/tenants', { name }, bearer('app'))
+  const { certificate, key } = leaf(ca)
+  const replica = await connect(t, adapter, {
+    CHANGEWELL_URL: `https://127.0.0.1:${secure.port}`,
+    CHANGEWELL_CALL_CA: pem.write('ca.pem', ca.certificate),
+    CHANGEWELL_CALL_CERT: pem.write('own.pem', certificate),
+    CHANGEWELL_CALL_KEY: pem.write('own.key', key),
+  })
+  matches(t, await replica.status(), { state: 'current' })
+})
+
 testClients('connect keeps one copy for each list of URLs', async (t, adapter) => {
   const [proxy, other] = [await FaultProxy.open(t, node.url), await FaultProxy.open(t, node.url)]
   other.fault = hangUp
@@ -52,7 +67,8 @@ testClients('connect keeps one copy for each list of URLs', async (t, adapter) =
   proxy.fault = hangUp
   const offline = await connect(t, adapter, { ...variables, CHANGEWELL_URL: `${other.url},${proxy.url}` })
   matches(t, [await offline.status(), await offline.dump()], [{ state: 'stale' }, inherited])
-  await t.rejects(connect(t, adapter, { ...variables, CHANGEWELL_URL: other.url }, 500), { code: /^(UNREACHABLE|INVALID_RESPONSE)$/ })
+  const otherCluster = connect(t, adapter, { ...variables, CHANGEWELL_URL: other.url }, 500)
+  await t.rejects(otherCluster, { code: /^(UNREACHABLE|INVALID_RESPONSE)$/ })
 })
 
 testClients('connect stores its copy in the cache folder', async (t, adapter) => {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Test } from 'tap'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
-import type { Adapter } from './adapter.ts'
+import { Adapter } from './adapter.ts'
 import { startSharedNode, testClients } from './case.ts'
 import type { Replica } from './replica.ts'
 import { Tenant } from './tenant.ts'
@@ -32,6 +32,15 @@ testClients('the survivor of a shared folder saves its state at close()', async 
   const { tenant, survivor, path } = await survivorOf(t, adapter)
   await survivor.reached(await tenant.put('mode', 'corrected'))
   await survivor.close()
+  t.ok(isCorrected(path))
+})
+
+testClients('the survivor of a shared folder saves its state if it ends without close()', async (t, _adapter, language) => {
+  const program = Adapter.start(t, language)
+  const { tenant, survivor, path } = await survivorOf(t, program)
+  await survivor.reached(await tenant.put('mode', 'corrected'))
+  void program.call('exit').catch(() => {})
+  await program.ended
   t.ok(isCorrected(path))
 })
 

@@ -53,11 +53,14 @@ test('messages name the cause and a next step that fits the command', async (t) 
   await t.test('sync advises commands after its token is revoked', async (t) => {
     const admin = { CHANGEWELL_TOKEN: (await site.run(['auth', 'enable'])).stdout.trim() }
     const token = (await site.run(['tokens', 'create', 'web', '--read', 'acme'], admin)).stdout.trim()
-    const sync = site.start(['sync', config, join(site.folder, 'out.json'), '--token', token])
+    // A file is in the place of the folder.
+    const sync = site.start(['sync', config, join(site.folder, 'out.json'), '--token', token], { CHANGEWELL_CACHE: file })
     await sync.waitForOutput(/Wrote/)
     await site.run(['tokens', 'revoke', 'web'], admin)
     await waitFor(() => sync.output.stderr.includes('run changewell login'), 'the refusal')
     t.notMatch(sync.output.stderr, /GET|Authorization/)
+    const counts = [`The copy in ${file}`, 'The replica of tenant'].map((text) => sync.output.stderr.split(text).length - 1)
+    t.strictSame(counts, [1, 0], 'the library does not repeat the warnings')
   })
 
   await t.test('sync prints its own warning while it waits for a first copy', async (t) => {

@@ -1,6 +1,7 @@
 import Fastify from 'fastify'
 import t from 'tap'
 import { keysPath, startNodeWithCollection } from '../../../test/support/node.ts'
+import { localReplica } from '../src/index.ts'
 import changewell from '../src/fastify.ts'
 
 t.test('the Fastify plugin opens a replica for the app, and closes it together with the app', async (t) => {
@@ -12,4 +13,13 @@ t.test('the Fastify plugin opens a replica for the app, and closes it together w
   t.strictSame((await app.inject('/currency')).json(), { currency: 'EUR' })
   await app.close()
   t.equal(app.replica.status.state, 'closed')
+})
+
+t.test('the Fastify plugin provides a given replica, and closes it', async (t) => {
+  const { replica } = await localReplica({})
+  const app = Fastify()
+  await app.register(changewell, { replica })
+  t.equal(app.replica, replica)
+  await app.close()
+  t.equal(replica.status.state, 'closed')
 })
