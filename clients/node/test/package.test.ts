@@ -81,9 +81,10 @@ t.test('the package has the version of the server, and the name that the pages u
 t.test('runs the first program of the README, also in a bundle', async (t) => {
   const [, program = '', output] = /```js\n(.*?)```\n\n```\n(.*?)```/s.exec(readFileSync(join(folder, 'README.md'), 'utf8')) ?? []
   for (const name of ['start.mjs', 'bundle.mjs']) {
-    write('start.mjs', program.replace('http://localhost:9000', url).replace('data/acme', `data/${name}`))
+    write('start.mjs', program)
     buildSync({ absWorkingDir: directory, entryPoints: ['start.mjs'], outfile: 'bundle.mjs', bundle: true, format: 'esm', platform: 'node' })
-    t.strictSame({ ...await node(name) }, { stdout: output, stderr: '' }, name)
+    const env = { CHANGEWELL_URL: url, CHANGEWELL_CACHE: `data/${name}` }
+    t.strictSame({ ...await run(process.execPath, [name], { cwd: directory, env }) }, { stdout: output, stderr: '' }, name)
   }
 })
 

@@ -37,8 +37,9 @@ async function checkService (t: Test, folder: string, code: string, isNest: bool
   await node.put(checkout, { data: { currency: 'EUR' } })
   const port = await freePort()
   await mkdir(folder)
-  await writeFile(join(folder, 'service.mjs'), code.replace('http://localhost:9000', node.url).replace('3000', String(port)))
-  const service = spawn(process.execPath, ['service.mjs'], { cwd: folder, stdio: ['ignore', 'ignore', 'inherit'] })
+  await writeFile(join(folder, 'service.mjs'), code.replace('3000', String(port)))
+  const env = { ...process.env, CHANGEWELL_URL: node.url, CHANGEWELL_CACHE: tempDir(t) }
+  const service = spawn(process.execPath, ['service.mjs'], { cwd: folder, env, stdio: ['ignore', 'ignore', 'inherit'] })
   t.teardown(() => service.kill('SIGKILL'))
 
   const get = async (path: string) => {

@@ -17,23 +17,22 @@ const rejection = /The program rejects revision \d+: pool.min exceeds pool.max/
 const node = await startNodeWithCollection(t)
 await node.put(`${keysPath}/pool.min`, { data: 20 })
 await node.put(`${keysPath}/pool.max`, { data: 3 })
+const env = { ...process.env, CHANGEWELL_URL: node.url, CHANGEWELL_CACHE: tempDir(t) }
 
 t.test('the example for Node.js rejects values that do not fit together', async (t) => {
   const cwd = tempDir(t)
-  const contents = `import { openReplica } from './clients/node/src/index.ts'
-    const url = '${node.url}'
+  const contents = `import { connect } from './clients/node/src/index.ts'
     ${await codeOf(page, 'js')}`
   await build({ stdin: { contents, resolveDir: project }, bundle: true, platform: 'node', format: 'esm', outfile: join(cwd, 'main.mjs') })
-  await t.rejects(run(process.execPath, ['main.mjs'], { cwd }), rejection)
+  await t.rejects(run(process.execPath, ['main.mjs'], { cwd, env }), rejection)
 })
 
 t.test('the example for Java rejects values that do not fit together', { skip: withoutJdk }, async (t) => {
   const cwd = tempDir(t)
   await writeFile(join(cwd, 'Main.java'), `
-    import io.changewell.client.*; import java.nio.file.Path; import java.time.Duration; import java.util.Map;
+    import io.changewell.client.*; import java.util.Map;
     class Main { public static void main(String[] args) {
-      String url = "${node.url}";
       ${await codeOf(page, 'java')}
     } }`)
-  await t.rejects(run('java', ['-XX:TieredStopAtLevel=1', '-cp', javaClasspath(), 'Main.java'], { cwd }), rejection)
+  await t.rejects(run('java', ['-XX:TieredStopAtLevel=1', '-cp', javaClasspath(), 'Main.java'], { cwd, env }), rejection)
 })
