@@ -4,6 +4,7 @@ import Fastify, {
   type FastifyServerOptions,
 } from 'fastify'
 import { unsupportedFeatures } from '../plugins/connections/node-internals.ts'
+import { withoutExtraSlashes } from '../plugins/http/consul-address.ts'
 import { LazyLogger } from '../plugins/http/lazy-logger.ts'
 import { paceClosing } from '../plugins/connections/paced-closing.ts'
 import { clientErrorHandler, connectHandler, frameworkErrors, type RawResponseHooks } from '../plugins/http/problems/index.ts'
@@ -33,6 +34,7 @@ export function createHttpServer (
     ...listenerOptions(config, security),
     return503OnClosing: false,
     routerOptions: { maxParamLength: 16 * 1024, caseSensitive: true },
+    rewriteUrl: ({ url = '' }) => withoutExtraSlashes(url),
     genReqId: ({ started }) => started?.requestId ?? nextRequestId(),
     // Recovery can take minutes after a power failure.
     pluginTimeout: 0,

@@ -1,6 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import { Problem } from '../../model/problem.ts'
+import { wrongConsulAddress } from '../http/consul-address.ts'
 import { useBuffers } from '../http/raw-bodies.ts'
 import { getKeys } from './get.ts'
 import { tokenOf } from './query.ts'
@@ -48,7 +49,9 @@ async function consul (app: FastifyInstance): Promise<void> {
 }
 
 function unsupported ({ method, url }: FastifyRequest): Problem {
-  return new Problem('CONSUL_UNSUPPORTED', { feature: `${method} ${url.split('?', 1)[0]}` })
+  const path = url.split('?', 1)[0]!
+  const problem = /^\/v1\/kv(\/|$)/.test(path) ? undefined : wrongConsulAddress(path)
+  return problem ?? new Problem('CONSUL_UNSUPPORTED', { feature: `${method} ${path}` })
 }
 
 /** Rejects requests from web pages of other origins, without relying on the preflight request of the browser. */

@@ -51,8 +51,8 @@ async function listeners (app: FastifyInstance): Promise<void> {
     openHealth: (host, port) => open((request, response) => {
       const { method = '', url = '' } = request
       const isAllowed = ['GET', 'HEAD'].includes(method) && healthPaths.has(url.split('?', 1)[0]!)
-      // Other paths get a 404 response. The error message contains `originalUrl`.
-      if (!isAllowed) Object.assign(request, { url: '/not-on-the-health-port', originalUrl: url })
+      // Other paths get a 404 response. The error message contains `hiddenUrl`.
+      if (!isAllowed) Object.assign(request, { url: '/not-on-the-health-port', hiddenUrl: url })
       route(request, response)
     }, host, port),
   })

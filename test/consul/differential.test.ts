@@ -96,6 +96,13 @@ test('responds as Consul does', { skip: without('consul') }, async (t) => {
     return [responses, await (await fetch(`${url}/v1/kv?keys`)).json()]
   })
 
+  await compare('to an address that ends with a slash', async (kv, url) => {
+    await kv.put('slash/a', '1')
+    const starts = ['//v1/kv/', '///v1/kv//', '/v1//kv/']
+    const paths = [...starts.flatMap((start) => ['slash/a', 'slash/?recurse', 'slash/none'].map((rest) => start + rest)), '//v1/kv?keys', '//v1/status/leader']
+    return Promise.all(paths.map(async (path) => [path, (await fetch(url + path)).status]))
+  })
+
   await compare('to repeated writes', async (kv) => {
     const rises = []
     let last = 0

@@ -101,6 +101,29 @@ test('the keys of the Consul API', async (t) => {
     t.equal(await node.revision(), before)
   })
 
+  await t.test('serves a client whose address ends with a slash', async (t) => {
+    const slashed = new Kv(`${node.url}/`)
+    await slashed.put('slash/a//b', 'one')
+    t.strictSame(await slashed.values('slash/'), { 'slash/a//b': 'one' })
+    await slashed.delete('slash/?recurse')
+    t.strictSame(await kv.values('slash/'), {})
+  })
+
+  await t.test('never returns 404 to a client with a wrong address', async (t) => {
+    const health = await node.app.listeners.openHealth('127.0.0.1', 0)
+    const peerAddress = await node.app.raft.listen('127.0.0.1', 0)
+    const starts = ['/consul/v1/kv', '/consulv1/kv', '/v1/v1/kv', '/kv', '/V1/KV', '/%2Fv1/kv', '/v1%2Fkv', '/tenants/acme/v1/kv']
+    const urls = [...starts.map((start) => node.url + start), `${health}/v1/kv`, `${health}//v1/kv`, `http://${peerAddress}/v1/kv`]
+    for (const url of urls) {
+      for (const method of ['GET', 'PUT', 'DELETE']) {
+        const response = await fetch(`${url}/web/port?token=secret`, { method })
+        matches(t, await response.json(), { status: 400, detail: /^[^?]* is at \/v1\/kv\/ on the client port/ }, `${method} ${url}`)
+      }
+    }
+    matches(t, await node.get('/docs/v1/kv/port?token=secret'), { status: 400, body: { detail: /^[^?]* client port/ } })
+    matches(t, await node.get('/tenants/acme/kv/port'), { status: 404, body: { code: 'ROUTE_NOT_FOUND' } })
+  })
+
   await t.test('rejects sessions, transactions and service discovery with 501', async (t) => {
     const requests = [
       'PUT /v1/session/create', 'PUT /v1/txn', 'GET /v1/catalog/services', 'GET /v1/health/service/web', 'PUT /v1/agent/service/register',

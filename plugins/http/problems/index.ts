@@ -101,9 +101,9 @@ function badRequest (reason: string): Problem {
 }
 
 /** Returns the problem for a request without a route. */
-function unroutedProblem (app: FastifyInstance, { method, url, originalUrl }: FastifyRequest): Problem {
-  // The listener for health checks replaces `url` in requests for other routes, but not `originalUrl`.
-  const path = originalUrl.split('?', 1)[0]!
+function unroutedProblem (app: FastifyInstance, { method, url, raw }: FastifyRequest): Problem {
+  // The listener for health checks replaces `url` in requests for other routes.
+  const path = ((raw as { hiddenUrl?: string }).hiddenUrl ?? url).split('?', 1)[0]!
   // The router treats `*` like `/`, but no route supports `*` (RFC 9110, section 7.1).
   const allow = url === '*' ? [] : allowedMethods(app, url)
   // If a route handler calls `reply.callNotFound()`, the route exists, so `allow` includes its method.

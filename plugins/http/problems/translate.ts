@@ -2,6 +2,7 @@ import type { FastifyError, FastifyRequest } from 'fastify'
 import type { ErrorObject } from 'ajv'
 import { Problem } from '../../../model/problem.ts'
 import { ReadError } from '../../../storage/rows/store.ts'
+import { wrongConsulAddress } from '../consul-address.ts'
 import { explain, type RequestPart } from './reason.ts'
 
 /**
@@ -9,6 +10,9 @@ import { explain, type RequestPart } from './reason.ts'
  * errors become INTERNAL and are kept as the cause.
  */
 export function toProblem (error: unknown, request: FastifyRequest): Problem {
+  if (error instanceof Problem && error.code === 'ROUTE_NOT_FOUND') {
+    return wrongConsulAddress((error as Problem<'ROUTE_NOT_FOUND'>).params.path) ?? error
+  }
   if (error instanceof Problem) return error
   if (error instanceof ReadError) return new Problem('STORAGE_FAILED', { reason: error.message }, { cause: error })
   if (!(error instanceof Error)) return internal(new Error(`thrown value is not an error: ${String(error)}`), request)

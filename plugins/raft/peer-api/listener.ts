@@ -7,6 +7,7 @@ import Fastify, {
 } from 'fastify'
 import { joinAddress } from '../../../discovery/address.ts'
 import { Problem } from '../../../model/problem.ts'
+import { wrongConsulAddress } from '../../http/consul-address.ts'
 import { buildValidatorCompiler } from '../../http/validation/compilers.ts'
 import type { NodeId } from '../core/index.ts'
 import type { Identity } from './identity.ts'
@@ -84,6 +85,7 @@ export class PeerListener {
     this.#app.server.headersTimeout = this.#app.server.requestTimeout
     this.#app.server.maxHeadersCount = 0
     transport.attach(this.#app.server)
+    this.#app.addHook('onRequest', ({ is404, url }, _reply, next) => next(is404 ? wrongConsulAddress(url) : undefined))
     this.#app.setErrorHandler((error, request, reply) => {
       const problem = error instanceof Problem
         ? error
