@@ -7,9 +7,10 @@ import { keyFault } from './settings.ts'
  */
 export function signingKeyOf (member: unknown): JsonWebKey | null {
   if (typeof member !== 'object' || member === null) return null
-  const { kid, alg, use, key_ops: operations, x5c: chain, ...material } = member as JsonWebKey
-  // Some issuers send an empty text for a missing field.
-  if ((use || 'sig') !== 'sig') return null
+  // Some issuers send null, an empty text or an empty list for a missing field.
+  const fields = Object.entries(member).filter(([, value]) => value !== null && value?.length !== 0)
+  const { kid, alg, use = 'sig', key_ops: operations, x5c: chain, ...material } = Object.fromEntries(fields) as JsonWebKey
+  if (use !== 'sig') return null
   if (Array.isArray(operations) && !operations.includes('verify')) return null
   const hasNumbers = (material.n ?? material.x) !== undefined
   const key = hasNumbers ? material : keyOfCertificate(chain)
@@ -18,7 +19,8 @@ export function signingKeyOf (member: unknown): JsonWebKey | null {
     // The export removes padding and leading zeros.
     ...createPublicKey({ key, format: 'jwk' }).export({ format: 'jwk' }),
     ...kid ? { kid } : {},
-    ...alg ? { alg } : {},
+    // One algorithm has these two names (RFC 9864), and a token can use the other one.
+    ...alg && !(key.crv === 'Ed25519' && (alg === 'EdDSA' || alg === 'Ed25519')) ? { alg } : {},
   }
 }
 

@@ -41,7 +41,9 @@ export class ExpiredToken extends InvalidToken {
 
 /** Returns true if a bearer token has the form of a signed or unsigned JWT, with or without appended claims. */
 export function isJwt (token: string): boolean {
-  return /^ey[\w-]+\.[\w-]+\.[\w-]*(~[\w-]+\.[\w-]+)?$/.test(token)
+  const header = /^([\w-]+)\.[\w-]+\.[\w-]*(~[\w-]+\.[\w-]+)?$/.exec(token)?.[1]
+  // The JSON of the header can have white space anywhere (RFC 7515, section 3).
+  return header !== undefined && Buffer.from(header, 'base64url').toString().trimStart().startsWith('{')
 }
 
 /** Verifies JWTs with the keys of all issuers, and remembers the results. */

@@ -76,9 +76,15 @@ test('accepts the forms in which issuers publish a key, but no key for encryptio
   const signed = await issuer.sign({}, rsa)
   const withoutId = await new SignJWT(claims).setProtectedHeader({ alg: 'RS256' }).sign(rsa.privateKey)
   const ofCertificate = await new SignJWT(claims).setProtectedHeader({ alg: 'ES256', kid: 'x' }).sign(createPrivateKey(issued.key))
+  const edwards = await createKey('EdDSA')
   const cases: Array<[string, object[], string, number]> = [
     ['a key without kid and alg', [numbers], signed, 200],
     ['empty fields', [{ ...numbers, kid: '', alg: '', use: '' }], signed, 200],
+    ['empty private fields', [{ ...rsa.jwk, d: null, k: '' }], signed, 200],
+    ['an empty list of operations', [{ ...rsa.jwk, key_ops: [] }], signed, 200],
+    ['a certificate and empty numbers', [{ kty: 'EC', kid: 'x', x: '', y: '', x5c }], ofCertificate, 200],
+    ['Ed25519 for a token with EdDSA', [{ ...edwards.jwk, alg: 'Ed25519' }], await issuer.sign({}, edwards), 200],
+    ['EdDSA for a token with Ed25519', [edwards.jwk], await issuer.sign({}, { ...edwards, jwk: { ...edwards.jwk, alg: 'Ed25519' } }), 200],
     ['a token without kid', [rsa.jwk], withoutId, 200],
     ['one kid for several keys', [{ ...other.jwk, kid }, { ...rsa.jwk, alg: 'RS512' }, rsa.jwk], signed, 200],
     ['operations of the private key', [{ ...rsa.jwk, key_ops: ['sign', 'verify'] }], signed, 200],

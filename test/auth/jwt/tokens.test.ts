@@ -31,6 +31,23 @@ test('accepts tokens with RSA, ECDSA and EdDSA signatures, and records their aut
   matches(t, (await node.get(`${keysPath}/a/history`, admin)).text, /"author":"corp:ann"/)
 })
 
+test('accepts each valid spelling of the header and the claims', async (t) => {
+  const { privateKey, jwk } = issuer.keys[2]!
+  const objects = [{ alg: jwk.alg, kid: jwk.kid, typ: 'at+jwt' }, decodeJwt(await issuer.sign())]
+  const spellings: Array<(value: object) => string> = [
+    (value) => JSON.stringify(value, null, 2),
+    (value) => JSON.stringify(value, null, '\t').replaceAll('\n', '\r\n'),
+    ...[' ', '\t', '\n', '\r\n'].map((space) => (value: object) => space + JSON.stringify(value) + space),
+    (value) => JSON.stringify(value).replaceAll('/', '\\/').replaceAll('a', '\\u0061'),
+  ]
+  for (const spell of spellings) {
+    const signed = objects.map((value) => Buffer.from(spell(value)).toString('base64url')).join('.')
+    const signature = Buffer.from(await crypto.subtle.sign('Ed25519', privateKey, Buffer.from(signed))).toString('base64url')
+    matches(t, (await whoami(`${signed}.${signature}`)).body, { identity: 'corp:ann' }, JSON.stringify(spell({ a: 1 })))
+  }
+  t.notMatch((await whoami('opaque.with.dots')).body.detail, /JWT/)
+})
+
 test('names the actor of a CI job, and ignores one that is not a usable name', async (t) => {
   const { jwt } = node.app
   const actorOf = async (claims: Record<string, unknown>) => (await jwt.verify(await issuer.sign(claims))).actor
