@@ -14,7 +14,7 @@ const flagWith = (members: object): string => JSON.stringify({ ...validFlag, ...
 export const invalidFlags: InvalidFlag[] = [
   { json: 'true', reason: 'must be an object', breaks: ['Node.js', 'Python', 'Go'] },
   { json: flagWith({ state: 'enabled' }), reason: '"state" must be', breaks: ['Node.js', 'Python'] },
-  { json: flagWith({ description: 'New' }), reason: '"description" is unknown', breaks: ['Python'] },
+  { json: flagWith({ targetting: {} }), reason: '"targetting" is unknown', breaks: ['Python'] },
   { json: flagWith({ variants: {}, defaultVariant: null }), reason: '"variants" must be', breaks: ['Python'] },
   { json: flagWith({ defaultVariant: 'of' }), reason: 'must be one of ["on","off"]', breaks: ['Node.js', 'Go'] },
   { json: flagWith({ variants: { dark: 1 } }), reason: 'must be one of ["dark"]', breaks: ['Node.js', 'Go'], passesSchema: true },

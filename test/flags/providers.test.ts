@@ -19,7 +19,7 @@ import { invalidFlags, validFlag } from './invalid-flags.ts'
 
 const page = 'docs/start/feature-flags.md'
 // `test/prepare` runs the three commands that install the providers.
-const [create, sync, , , , oneCustomer, percentage, everyone, undo, misspelled] = await blocksOf(page, 'sh')
+const [create, sync, , , , oneCustomer, percentage, everyone, undo, misspelled, importFile] = await blocksOf(page, 'sh')
 const customers = ['globex', ...Array.from({ length: 399 }, (_, at) => `customer-${at}`)]
 
 const node = await startNode(t)
@@ -68,11 +68,11 @@ function startShop (t: Test, language: string, cwd: string): () => Promise<strin
   }
 }
 
-t.test('the flagd providers', { skip: without('python3') || nodeFlagd.missing || pythonFlagd.missing || goFlagd.missing }, async (t) => {
+t.test('the flagd providers', { skip: without('python3', 'jq') || nodeFlagd.missing || pythonFlagd.missing || goFlagd.missing }, async (t) => {
   await writeFiles()
   const languages = Object.keys(commands)
 
-  await t.test('follow a rule for one customer, a percentage, a switch and an undo', async (t) => {
+  await t.test('follow a rule for one customer, a percentage, a switch, an undo and an import', async (t) => {
     await shell(create)
     const syncing = startInBackground(t, 'sh', ['-c', `exec ${sync}`], { cwd: folder, env })
     await syncing.waitFor(() => syncing.output().includes('Wrote revision'), 'the file')
@@ -99,6 +99,14 @@ t.test('the flagd providers', { skip: without('python3') || nodeFlagd.missing ||
 
     await t.rejects(shell(misspelled), /the flag "theme" is invalid/)
     t.equal((await node.get('/tenants/acme/collections/flags/keys/theme')).status, 404)
+
+    const flags = {
+      'new-checkout': { ...validFlag, description: 'New', defaultVariant: 'off', targeting: { if: [{ $ref: 'isTester' }, 'on', null] } },
+      undecided: { ...validFlag, key: 'undecided', source: 'shop.flagd.json', selector: '', defaultVariant: '' },
+    }
+    const $evaluators = { isTester: { or: [{ $ref: 'isGlobex' }] }, isGlobex: { '==': [{ var: 'targetingKey' }, 'globex'] } }
+    await writeFile(join(folder, 'shop.flagd.json'), JSON.stringify({ $evaluators, flags }))
+    t.strictSame(await after(importFile), [['globex'], ['globex'], ['globex']])
   })
 
   const wrongRule = { json: JSON.stringify({ ...validFlag, targeting: { unknown: [] } }), breaks: [] as string[] }

@@ -15,6 +15,7 @@ const packages = {
   helm: 'conda-forge package: kubernetes-helm',
   ip: 'Debian package: iproute2',
   javac: 'Debian package: default-jdk-headless',
+  jq: 'Debian package: jq',
   'kube-apiserver': 'conda-forge package: kubernetes-server',
   kubectl: 'conda-forge package: kubernetes-client',
   mvn: 'Debian package: maven',
