@@ -8,6 +8,7 @@ import { isConflict, writeKey, type KeyWrite } from '../api/write-key.ts'
 import type { Written } from '../api/written.ts'
 import { DiffView } from './diff-view.tsx'
 import { Expiry } from './expiry.tsx'
+import { FlagPanel } from './flag/flag-panel.tsx'
 import { KeyAuthor } from './key-author.tsx'
 import { KeyEditor } from './key-editor.tsx'
 import { Failure, Notice } from './notice.tsx'
@@ -100,6 +101,7 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
           onConfirm={(submission) => write(source === 'own' ? 'Deleted' : 'Reset', {}, submission)}
         />
       )}
+      {isIdle && <FlagPanel {...place} name={name} value={current} reload={reload} onWritten={onWritten} />}
       {!isEditing && current !== null && <ValueView json={current.data} />}
       {isIdle && current?.previousJson !== undefined && (
         <section aria-label='Permanent value'>

@@ -3,6 +3,8 @@ import { readEnvelope } from '../../../model/sealed/format.ts'
 import { canPropose, useCaller } from '../../api/caller.ts'
 import type { Place, StoredKey } from '../../api/keys.ts'
 import { Expiry, isTemporary } from '../../parts/expiry.tsx'
+import { FlagControls } from '../../parts/flag/flag-controls.tsx'
+import { flagOf, type FlagMember } from '../../parts/flag/flag.ts'
 import { Icon } from '../../parts/icon.tsx'
 import { KeyAuthor } from '../../parts/key-author.tsx'
 import { Moment } from '../../parts/moment.tsx'
@@ -13,7 +15,7 @@ import { excerptOf, simpleTypeOf } from '../../parts/text/text-value.ts'
 
 interface Props extends Place {
   value: StoredKey
-  onEdit: () => void
+  onEdit: (member?: FlagMember) => void
 }
 
 /** A key with the start of its value, its author and its time. */
@@ -35,14 +37,16 @@ export function KeyRow ({ tenant, collection, value, onEdit }: Props) {
   )
 }
 
-function Value ({ value: { key, data }, onEdit }: { value: StoredKey, onEdit: (() => void) | null }) {
+function Value ({ value: { key, data }, onEdit }: { value: StoredKey, onEdit: Props['onEdit'] | null }) {
+  const flag = useMemo(() => flagOf(data), [data])
   const text = useMemo(() => excerptOf(data), [data])
+  if (flag !== null) return <FlagControls name={key} flag={flag} onEdit={onEdit} />
   if (readEnvelope(data) !== null) return <span class='sealed'><Icon name='key' />{text}</span>
   const type = simpleTypeOf(data)
   const excerpt = <code class='excerpt'>{text}</code>
   if (type === null || onEdit === null) return excerpt
   if (type === 'boolean') {
-    return <button role='switch' aria-checked={data === 'true'} aria-label={toMarkers(key)} onClick={onEdit}>{excerpt}</button>
+    return <button role='switch' aria-checked={data === 'true'} aria-label={toMarkers(key)} onClick={() => onEdit()}>{excerpt}</button>
   }
-  return <button aria-label={toMarkers(`Edit ${key}: ${text}`)} onClick={onEdit}>{excerpt}<Icon name='pencil' /></button>
+  return <button aria-label={toMarkers(`Edit ${key}: ${text}`)} onClick={() => onEdit()}>{excerpt}<Icon name='pencil' /></button>
 }

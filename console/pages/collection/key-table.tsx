@@ -3,11 +3,13 @@ import { useState } from 'preact/hooks'
 import { readKey, readKeys, type Place, type StoredKey } from '../../api/keys.ts'
 import { usePages } from '../../api/load.ts'
 import type { Written } from '../../api/written.ts'
+import type { FlagMember } from '../../parts/flag/flag.ts'
 import { lazy } from '../../parts/lazy.tsx'
 import { Failure } from '../../parts/notice.tsx'
 import { mayLeavePage } from '../../parts/route.ts'
 import { KeyRow } from './key-row.tsx'
 
+const FlagEditor = lazy(async () => (await import('../../parts/flag/flag-editor.tsx')).FlagEditor)
 const InPlaceEditor = lazy(async () => (await import('./in-place-editor.tsx')).InPlaceEditor)
 const Spread = lazy(async () => (await import('../../parts/spread.tsx')).Spread)
 
@@ -25,7 +27,7 @@ export function KeyTable ({ tenant, collection, prefix }: Place & { prefix: stri
   /** Values that are newer than their page, by key. Loading all pages again would lose the place in the list. */
   const [newer, setNewer] = useState(new Map<string, StoredKey | null>())
   const [refreshError, setRefreshError] = useState<Error>()
-  const [open, setOpen] = useState<{ key: string, written?: Written }>()
+  const [open, setOpen] = useState<{ key: string, member?: FlagMember | undefined, written?: Written }>()
   const refresh = (key: string): Promise<void> => readKey(place, key).then((value) => {
     setNewer((last) => new Map(last).set(key, value))
     setRefreshError(undefined)
@@ -34,10 +36,13 @@ export function KeyTable ({ tenant, collection, prefix }: Place & { prefix: stri
   const rowsOf = (listed: StoredKey) => {
     const { key } = listed
     const value = newer.has(key) ? newer.get(key)! : listed
-    const edit = (): void => { if (mayLeavePage()) setOpen({ key }) }
+    const edit = (member?: FlagMember): void => { if (mayLeavePage()) setOpen({ key, member }) }
     const finish = async (written?: Written): Promise<void> => {
       await refresh(key)
       setOpen((last) => last?.key === key ? written && { key, written } : last)
+    }
+    const editing = {
+      ...place, name: key, replaced: value, onConflict: () => refresh(key), onWritten: finish, onClose: () => setOpen(undefined),
     }
     return (
       <Fragment key={key}>
@@ -46,12 +51,8 @@ export function KeyTable ({ tenant, collection, prefix }: Place & { prefix: stri
           <tr class='opened'>
             <td colSpan={3}>
               {open.written !== undefined && <Spread {...open.written} onUndone={() => finish()} />}
-              {open.written === undefined && (
-                <InPlaceEditor
-                  {...place} name={key} replaced={value}
-                  onConflict={() => refresh(key)} onWritten={finish} onClose={() => setOpen(undefined)}
-                />
-              )}
+              {open.member !== undefined && <FlagEditor key={open.member} {...editing} member={open.member} />}
+              {open.written === undefined && open.member === undefined && <InPlaceEditor {...editing} />}
             </td>
           </tr>
         )}
