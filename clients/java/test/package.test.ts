@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process'
+import { generateKeyPairSync, verify } from 'node:crypto'
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
@@ -20,6 +21,10 @@ const jar = join(folder, `target/changewell-client-${version}.jar`)
 const readme = readFileSync(join(folder, 'README.md'), 'utf8')
 const examples = [...readme.matchAll(/^```java\n(.*?)^```$/gms)].map(([, code = '']) => code)
 
+function connectedTo (url: string, cwd: string): { cwd: string, env: NodeJS.ProcessEnv } {
+  return { cwd, env: { ...process.env, CHANGEWELL_URL: url, CHANGEWELL_CACHE: cwd } }
+}
+
 t.test('the POM has the metadata for Maven Central, except the address of the repository', async (t) => {
   const pom = readFileSync(join(folder, 'pom.xml'), 'utf8')
   for (const element of ['name', 'description', 'licenses', 'developers']) t.match(pom, `\n  <${element}>`, element)
@@ -38,8 +43,8 @@ t.test('the Java client', { skip: without('mvn') || mavenRepository.missing }, a
     await app.inject({ method: 'POST', url: '/tenants', payload: { name: 'acme' } })
     await app.inject({ method: 'POST', url: '/tenants/acme/collections', payload: { name: 'settings' } })
     const cwd = tempDir(t)
-    writeFileSync(join(cwd, 'Start.java'), examples[0]!.replace('http://localhost:9000', url))
-    const { stdout } = await run('java', ['-cp', jar, 'Start.java'], { cwd })
+    writeFileSync(join(cwd, 'Start.java'), examples[0]!)
+    const { stdout } = await run('java', ['-cp', jar, 'Start.java'], connectedTo(url, cwd))
     t.strictSame(stdout.trim().split('\n').sort(), [
       '[Change[collection=settings, key=checkout, text={"currency":"EUR"}, previousText=null]]',
       '{"currency":"EUR"}',
@@ -50,9 +55,9 @@ t.test('the Java client', { skip: without('mvn') || mavenRepository.missing }, a
     const { url } = await startNodeWithCollection(t)
     const cwd = tempDir(t)
     writeFileSync(join(cwd, 'module-info.java'), 'module app { requires io.changewell.client; }')
-    writeFileSync(join(cwd, 'Start.java'), `package app;\n${examples[0]!.replace('http://localhost:9000', url)}`)
+    writeFileSync(join(cwd, 'Start.java'), `package app;\n${examples[0]}`)
     await run('javac', ['-Xlint:module,requires-automatic', '-Werror', '-p', jar, '-d', 'app', 'module-info.java', 'Start.java'], { cwd })
-    const { stdout } = await run('java', ['-p', [jar, 'app'].join(delimiter), '-m', 'app/app.Start'], { cwd })
+    const { stdout } = await run('java', ['-p', [jar, 'app'].join(delimiter), '-m', 'app/app.Start'], connectedTo(url, cwd))
     t.match(stdout, /^\{"currency":"EUR"\}$/m)
   })
 
@@ -83,6 +88,22 @@ t.test('the Java client', { skip: without('mvn') || mavenRepository.missing }, a
       /^UNREACHABLE .* Set the CA of the node with ca\(path\)\.$/,
       /^UNREACHABLE .* use https:/,
     ])
+  })
+
+  await t.test('reads keys in the formats of cert-manager and OpenSSL', async (t) => {
+    const pem = new PemFolder(t)
+    const curves = ['P-256', 'P-384', 'P-521'].map((namedCurve) => generateKeyPairSync('ec', { namedCurve }))
+    const pairs = [generateKeyPairSync('rsa', { modulusLength: 2048 }), ...curves]
+    const texts = pairs.map(({ privateKey }, at) => String(privateKey.export({ format: 'pem', type: at === 0 ? 'pkcs1' : 'sec1' })))
+    texts[1] = `-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n${texts[1]}`.replaceAll('\n', '\r\n')
+    const encrypted = pairs[0]!.privateKey.export({ format: 'pem', type: 'pkcs1', cipher: 'aes-128-cbc', passphrase: 'secret' })
+    const damaged = texts[2]!.replace(/\n.*/, '')
+    const paths = [...texts, String(encrypted), damaged].map((text, at) => pem.write(`${at}.key`, text))
+    await run('javac', ['-cp', jar, '-d', pem.directory, join(folder, 'test/Signer.java')])
+    const { stdout } = await run('java', ['-cp', [jar, pem.directory].join(delimiter), 'io.changewell.client.Signer', ...paths])
+    const lines = stdout.trim().split('\n')
+    for (const { publicKey } of pairs) t.ok(verify('sha256', Buffer.alloc(0), publicKey, Buffer.from(lines.shift()!, 'base64')))
+    matches(t, lines, [/4\.key contains no PEM key without a passphrase/, /5\.key has a damaged or unsupported key/])
   })
 
   await t.test('compiles the other examples of its README', async (t) => {

@@ -20,12 +20,12 @@ test('the beans in the documentation work with Micronaut', { skip: without('java
   await copyFile(join(project, 'test/docs/clients/micronaut/Main.java'), join(folder, 'Main.java'))
   const jars = micronautJars.path('*')
   const sources = join(project, 'clients/java/src/main/java')
-  const classes = { cwd: folder, env: { ...process.env, CLASSPATH: [folder, jars].join(delimiter) } }
   await run('javac', ['-parameters', '-d', folder, '-cp', [sources, jars].join(delimiter), 'Main.java', `${className}.java`], { cwd: folder })
 
   const node = await startNodeWithCollection(t)
   await node.put(`${keysPath}/checkout`, { data: { currency: 'EUR' } })
-  const { stdout } = await run('java', ['-XX:TieredStopAtLevel=1', 'example.Main', node.url], classes)
+  const env = { ...process.env, CLASSPATH: [folder, jars].join(delimiter), CHANGEWELL_URL: node.url, CHANGEWELL_CACHE: folder }
+  const { stdout } = await run('java', ['-XX:TieredStopAtLevel=1', 'example.Main'], { cwd: folder, env })
   t.match(stdout, /^setting: Setting\[currency=EUR\]$/m)
   t.match(stdout, /^health: UP \{.*\}$/m)
   t.match(stdout, /^age: \d/m)

@@ -5,14 +5,13 @@ import io.changewell.client.ReplicaMap;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micronaut.context.ApplicationContext;
 import io.micronaut.management.health.indicator.HealthIndicator;
-import java.util.Map;
 import reactor.core.publisher.Mono;
 
 /** Prints what the beans of the documentation return. */
 public class Main {
     public static void main(String[] args) {
         Replica replica;
-        try (var context = ApplicationContext.run(Map.of("changewell.url", args[0]))) {
+        try (var context = ApplicationContext.run()) {
             replica = context.getBean(Replica.class);
             System.out.println("setting: " + context.getBean(ReplicaMap.class).get("checkout"));
             for (HealthIndicator indicator : context.getBeansOfType(HealthIndicator.class)) {

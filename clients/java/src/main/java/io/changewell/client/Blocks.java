@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -43,6 +44,20 @@ final class Blocks {
             this.copy = copy;
             this.confirmedAt = confirmedAt;
         }
+    }
+
+    /** Returns the revision of the last complete step, or -1. Reads only the start of each block. */
+    static long lastRevision(FileChannel file) throws IOException {
+        long revision = -1;
+        long size = file.size();
+        // The length, the checksum, the flags and the revision.
+        ByteBuffer start = ByteBuffer.allocate(17);
+        for (long at = HEADER_BYTES; file.read(start.clear(), at) == start.capacity();) {
+            at += 8L + start.getInt(0);
+            if (start.getInt(0) <= 0 || at > size) break;
+            if ((start.get(8) & CONTINUES) == 0) revision = start.getLong(9);
+        }
+        return revision;
     }
 
     static void writeHeader(OutputStream file, byte[] writerId) throws IOException {

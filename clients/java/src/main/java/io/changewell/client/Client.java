@@ -31,6 +31,11 @@ public final class Client {
         this.writer = new Writer(http);
     }
 
+    /** Returns a client whose calls fail at once. */
+    static Client offline() {
+        return new Client(new Http(new Nodes(List.of("http://local.invalid")), () -> null, null));
+    }
+
     /**
      * Starts the configuration of a client.
      *
@@ -43,14 +48,39 @@ public final class Client {
 
     /** Configures the connections of a client. */
     public static final class Builder {
-        private final List<String> urls;
-        private Callable<String> token = () -> null;
-        private Path ca;
-        private Path certificate;
+        /** Each field is null until it is set. */
+        List<String> urls;
+        Callable<String> token;
+        /** The Authorization header for a password. */
+        String basic;
+        Path ca;
+        Path certificate;
         private Path key;
 
-        private Builder(List<String> urls) {
+        Builder(List<String> urls) {
             this.urls = urls;
+        }
+
+        Builder copy() {
+            Builder copy = new Builder(urls);
+            copy.token = token;
+            copy.basic = basic;
+            copy.ca = ca;
+            copy.certificate = certificate;
+            copy.key = key;
+            return copy;
+        }
+
+        /**
+         * Sets a user name and a password, which count if there is no token.
+         *
+         * @param name the name of the user
+         * @param password the password
+         * @return this builder
+         */
+        public Builder user(String name, String password) {
+            basic = Node.basic(name + ":" + password);
+            return this;
         }
 
         /**
@@ -89,7 +119,7 @@ public final class Client {
          * Sets the client certificate.
          *
          * @param certificatePem a PEM file with the certificate, followed by intermediate certificates
-         * @param keyPem a PEM file with the private key in PKCS #8 format, without a passphrase
+         * @param keyPem a PEM file with the private key in PKCS #8, PKCS #1 or SEC 1 format, without a passphrase
          * @return this builder
          * @throws IllegalArgumentException if one of the files is null
          */
@@ -109,7 +139,8 @@ public final class Client {
          * @throws IllegalArgumentException if there is no URL, or if a URL is invalid
          */
         public Client build() {
-            return new Client(new Http(new Nodes(urls), token, new Tls(ca, certificate, key)));
+            Callable<String> source = token == null ? () -> null : token;
+            return new Client(new Http(new Nodes(urls, basic), source, new Tls(ca, certificate, key)));
         }
     }
 

@@ -1,13 +1,17 @@
 package io.changewell.client;
 
 import java.nio.file.Path;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 
 /** Stores copies on another thread, so that a slow disk does not delay the changes in memory. */
 final class Disk {
     private static final long CLOSE_SECONDS_MAX = 5;
+    private static final Executor BEFORE_CHECK =
+        CompletableFuture.delayedExecutor(2, TimeUnit.SECONDS, Mailbox.THREADS);
 
     private final ReplicaFile file;
     /** If the disk is slow, only the newest copy is stored. */
@@ -27,6 +31,7 @@ final class Disk {
     /** Returns the stored copy, or null. Call this method before the others. */
     Blocks.Saved read() {
         setShutdownHook(true);
+        BEFORE_CHECK.execute(this::check);
         return file.read();
     }
 
@@ -45,12 +50,18 @@ final class Disk {
         }
     }
 
-    private void write(Blocks.Saved copy) {
+    private synchronized void check() {
+        if (isClosed.getCount() == 0) return;
+        if (newest != null) file.check();
+        BEFORE_CHECK.execute(this::check);
+    }
+
+    private synchronized void write(Blocks.Saved copy) {
         newest = copy;
         file.write(copy, false);
     }
 
-    private void writeLast() {
+    private synchronized void writeLast() {
         if (newest != null) file.write(newest, true);
         file.close();
         setShutdownHook(false);

@@ -15,6 +15,7 @@ import java.nio.channels.UnresolvedAddressException;
 import java.nio.charset.StandardCharsets;
 import java.security.cert.CertPathBuilderException;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -33,6 +34,7 @@ final class Http {
     /** True after a pause of the replica that uses this object, unless the program waits for its first copy. */
     volatile boolean isReconnecting;
     private final Callable<String> token;
+    /** Null for a local replica, which sends no requests. */
     private final Tls tls;
 
     /** @param token returns the bearer token, or null */
@@ -99,6 +101,11 @@ final class Http {
 
     /** Creates a GET request. The caller can change its method and add headers. */
     HttpRequest.Builder request(Node node, String path) {
+        if (tls == null) {
+            // The status tells the callers that another attempt is useless.
+            throw new ChangewellException("LOCAL_REPLICA", 400, "A local replica has no node for writes and locks. "
+                + "To change a value, call set or delete of its LocalReplica.", Map.of(), 0, null);
+        }
         HttpRequest.Builder request = HttpRequest.newBuilder(uriOf(node, path));
         String current = token();
         if (current != null) request.header("Authorization", "Bearer " + current);

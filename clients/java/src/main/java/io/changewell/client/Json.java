@@ -53,6 +53,24 @@ public final class Json {
         new Json(text, false).document();
     }
 
+    /** Returns the unchanged text of each member. Throws IllegalArgumentException if the text is not a valid object. */
+    static Map<String, String> memberTexts(String text) {
+        check(text);
+        Json names = new Json(text, true);
+        Json values = new Json(text, false);
+        if (names.next() != '{') throw names.invalid("expected an object");
+        Map<String, String> members = new LinkedHashMap<>();
+        while (text.charAt(names.at++) != '}' && names.next() != '}') {
+            String name = names.name();
+            values.at = names.at;
+            values.value();
+            members.put(name, text.substring(names.at, values.at).strip());
+            names.at = values.at;
+            names.next();
+        }
+        return members;
+    }
+
     /** Returns the text as a JSON string, with quotation marks. */
     static String quote(String text) {
         StringBuilder json = new StringBuilder(text.length() + 2).append('"');

@@ -27,6 +27,7 @@ final class LiveCopy {
     private final SortedMap<Long, CompletableFuture<Void>> awaited = new TreeMap<>();
     final NewestView newest = new NewestView();
     private volatile Status status = new Status(Status.State.STARTING, 0, null, null, null);
+    private final ProblemLog log;
     /** Null if the data is only in memory. */
     private Disk disk;
     /** Null if the replica sends no reports. */
@@ -40,7 +41,8 @@ final class LiveCopy {
     /** A line for error messages if the program has rejected the copy on disk. */
     volatile String storedRejection = "";
 
-    LiveCopy(ConsumerState consumer, Validator validator, Decrypter decrypter) {
+    LiveCopy(String tenant, ConsumerState consumer, Validator validator, Decrypter decrypter) {
+        log = new ProblemLog(tenant);
         this.consumer = consumer;
         this.validator = validator;
         newest.set(new View(Copy.NONE, Map.of(), decrypter));
@@ -200,6 +202,7 @@ final class LiveCopy {
     private void set(Status next) {
         Status previous = status;
         status = next;
+        log.update(next);
         if (next.state() == Status.State.CLOSED) firstCopy.completeExceptionally(closed());
         else if (next.state() != Status.State.STARTING) firstCopy.complete(null);
         boolean isWaiting = next.state() == Status.State.STARTING || next.state() == Status.State.STALE;

@@ -2,6 +2,7 @@ package io.changewell.client;
 
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -14,16 +15,18 @@ import java.util.function.Consumer;
  * If too many items wait, the newest ones are merged.
  */
 final class Mailbox<T> {
+    private static final String WORKER = "changewell-worker";
     /** Daemon threads, so that a program can end without closing its replicas. Idle threads end after ten seconds. */
     static final Executor THREADS = new ThreadPoolExecutor(0, Integer.MAX_VALUE, 10, TimeUnit.SECONDS,
-        new SynchronousQueue<>(), task -> daemon(task, "changewell-worker"));
+        new SynchronousQueue<>(), task -> daemon(task, WORKER));
 
     private final Consumer<T> receiver;
     private final BinaryOperator<T> merge;
     private final int capacity;
     private final Deque<T> waiting = new ArrayDeque<>();
     private long demand;
-    private boolean isRunning;
+    /** Incomplete while a thread delivers items. */
+    private CompletableFuture<Void> idle = CompletableFuture.completedFuture(null);
     private boolean hasEnded;
     /** Called after the last item. Null if this is not necessary, or if it has been called. */
     private Runnable onEnd;
@@ -39,6 +42,16 @@ final class Mailbox<T> {
         Thread thread = new Thread(task, name);
         thread.setDaemon(true);
         return thread;
+    }
+
+    /** Returns true if the caller can be a receiver, which must not wait for itself. */
+    static boolean isWorker() {
+        return Thread.currentThread().getName().equals(WORKER);
+    }
+
+    /** Completes when the receiver has finished all items that it has requested. */
+    synchronized CompletableFuture<Void> idle() {
+        return idle;
     }
 
     /** Allows the delivery of more items. */
@@ -67,8 +80,8 @@ final class Mailbox<T> {
     }
 
     private void start() {
-        if (isRunning) return;
-        isRunning = true;
+        if (!idle.isDone()) return;
+        idle = new CompletableFuture<>();
         THREADS.execute(this::deliver);
     }
 
@@ -92,7 +105,7 @@ final class Mailbox<T> {
             return () -> receiver.accept(item);
         }
         Runnable last = hasEnded ? onEnd : null;
-        if (last == null) isRunning = false;
+        if (last == null) idle.complete(null);
         else onEnd = null;
         return last;
     }

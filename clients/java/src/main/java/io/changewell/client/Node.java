@@ -62,7 +62,16 @@ record Node(String scheme, String host, String port, String path, String authori
         // URLDecoder is for forms: it replaces a plus with a space, and rejects a percent sign without digits.
         String escaped = user.replaceAll("%(?!\\p{XDigit}{2})", "%25").replace("+", "%2B");
         String credentials = URLDecoder.decode(escaped, StandardCharsets.UTF_8) + (user.contains(":") ? "" : ":");
+        return basic(credentials);
+    }
+
+    /** Returns the value of an Authorization header for {@code name:password}. */
+    static String basic(String credentials) {
         return "Basic " + Base64.getEncoder().encodeToString(credentials.getBytes(StandardCharsets.UTF_8));
+    }
+
+    Node with(String newAuthorization) {
+        return new Node(scheme, host, port, path, newAuthorization, clusterId);
     }
 
     /** Returns another member of the cluster, with the same scheme and credentials. Null if the address is invalid. */

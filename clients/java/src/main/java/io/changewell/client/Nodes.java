@@ -22,9 +22,14 @@ final class Nodes {
 
     /** Throws IllegalArgumentException if there is no URL, or if a URL is invalid. */
     Nodes(List<String> urls) {
+        this(urls, null);
+    }
+
+    /** @param authorization replaces the credentials in the URLs, unless it is null */
+    Nodes(List<String> urls, String authorization) {
         if (urls.isEmpty()) throw new IllegalArgumentException("Pass the URL of at least one node.");
         all = new ArrayList<>();
-        for (String url : urls) all.add(parse(url));
+        for (String url : urls) all.add(authorization == null ? parse(url) : parse(url).with(authorization));
         Collections.shuffle(all);
         configured = all.size();
     }

@@ -2,6 +2,7 @@ package io.changewell.client;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -15,8 +16,7 @@ import java.util.function.Function;
  * program also starts while no node responds.
  *
  * <pre>{@code
- * try (Replica acme = Replica.at("https://cw-1.example:9000").tenant("acme").folder(Path.of("data/acme"))
- *         .open(Duration.ofSeconds(10))) {
+ * try (Replica acme = Replica.connect("acme")) {
  *     Map<String, String> settings = acme.collection("settings");
  *     System.out.println(settings.get("colour"));
  * }
@@ -36,22 +36,24 @@ public final class Replica implements AutoCloseable {
     private final String ring;
     private final String copyName;
     private final boolean inherit;
-    private final LiveCopy live;
+    final LiveCopy live;
     private final Reporter reporter;
     private final Follower follower;
+    /** Null for a local replica. */
     private volatile Thread thread;
 
-    Replica(ReplicaBuilder options) {
+    Replica(Client client, ReplicaBuilder options) {
         if (options.tenant == null || options.tenant.isEmpty()) {
             throw new IllegalStateException("Set the tenant before you open the replica.");
         }
         tenant = options.tenant;
-        client = options.client.build();
+        this.client = client;
         RingChoice rings = options.pickRing();
         ring = rings == null ? null : rings.own;
         copyName = options.copyName(rings);
         inherit = options.inherit;
-        live = new LiveCopy(options.reports ? new ConsumerState(options) : null, options.validator, options.decrypter);
+        ConsumerState consumer = options.reports ? new ConsumerState(options) : null;
+        live = new LiveCopy(tenant, consumer, options.validator, options.decrypter);
         Http http = client.http.forReplica();
         reporter = new Reporter(http, live);
         live.onListenerProgress = reporter::request;
@@ -84,14 +86,50 @@ public final class Replica implements AutoCloseable {
     }
 
     /**
-     * Starts the configuration of a replica.
+     * Opens a replica with the settings of {@link #builder(String)}. Without a copy on disk, it waits up to 30 seconds.
+     *
+     * @param tenant the name of the tenant
+     * @return the replica
+     * @throws ChangewellException as for {@link ReplicaBuilder#open(Duration)}
+     * @throws IllegalArgumentException if a variable is invalid, or names an unreadable file
+     */
+    public static Replica connect(String tenant) {
+        return builder(tenant).open();
+    }
+
+    /**
+     * Starts the configuration of a replica that inherits values, and keeps a copy in the cache folder of the user. It
+     * reads the environment variables of the command, such as {@code CHANGEWELL_URL} and {@code CHANGEWELL_TOKEN}. A
+     * method of the builder replaces all variables for the same purpose.
+     *
+     * @param tenant the name of the tenant
+     * @return a builder
+     */
+    public static ReplicaBuilder builder(String tenant) {
+        return builder(tenant, System.getenv());
+    }
+
+    /**
+     * Like {@link #builder(String)}, with other variables than those of the process.
+     *
+     * @param tenant the name of the tenant
+     * @param environment the variables by name
+     * @return a builder
+     */
+    public static ReplicaBuilder builder(String tenant, Map<String, String> environment) {
+        return new ReplicaBuilder(new Client.Builder(null), new Variables(environment)).tenant(tenant).inherit();
+    }
+
+    /**
+     * Starts the configuration of a replica that ignores the environment. By default, it does not inherit values, and
+     * has no copy on disk.
      *
      * @param urls the URLs of one or more nodes, such as {@code https://cw-1.example:9000}. If none of them responds,
      *     the replica uses the addresses that the cluster has reported before.
      * @return a builder
      */
     public static ReplicaBuilder at(String... urls) {
-        return new ReplicaBuilder(Client.at(urls));
+        return new ReplicaBuilder(Client.at(urls), null);
     }
 
     /**
@@ -482,7 +520,7 @@ public final class Replica implements AutoCloseable {
     private void close(ConsumerState.Ending ending) {
         CompletableFuture<Void> reported = reporter.close(ending);
         live.close();
-        thread.interrupt();
+        if (thread != null) thread.interrupt();
         reported.join();
     }
 }

@@ -9,9 +9,14 @@ import java.util.concurrent.ExecutionException;
 
 /** Configures and opens a {@link Replica}. Only {@link #tenant(String)} is required. */
 public final class ReplicaBuilder {
-    final Client.Builder client;
+    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+
+    private final Client.Builder client;
+    /** Null if the replica ignores the environment. */
+    private final Variables variables;
     String tenant;
-    Path folder;
+    private Path folder;
+    private boolean hasChosenFolder;
     Decrypter decrypter;
     Validator validator;
     boolean clearIfForbidden;
@@ -25,8 +30,20 @@ public final class ReplicaBuilder {
     /** Null for the default. */
     private Duration waitForCurrent;
 
-    ReplicaBuilder(Client.Builder client) {
+    ReplicaBuilder(Client.Builder client, Variables variables) {
         this.client = client;
+        this.variables = variables;
+    }
+
+    /**
+     * Replaces the URLs.
+     *
+     * @param urls the URLs of one or more nodes
+     * @return this builder
+     */
+    public ReplicaBuilder urls(String... urls) {
+        client.urls = List.of(urls);
+        return this;
     }
 
     /**
@@ -47,6 +64,16 @@ public final class ReplicaBuilder {
      */
     public ReplicaBuilder inherit() {
         inherit = true;
+        return this;
+    }
+
+    /**
+     * Reads only the own values of the tenant, unless the replica has rings.
+     *
+     * @return this builder
+     */
+    public ReplicaBuilder withoutInheritance() {
+        inherit = rings != null;
         return this;
     }
 
@@ -83,11 +110,12 @@ public final class ReplicaBuilder {
      * Stores the data on disk, so that the program can start while no node responds. Several processes and replicas can
      * use the same folder, which has one file for each tenant.
      *
-     * @param path a folder, which is created if it does not exist
+     * @param path a folder, which is created if it does not exist; null keeps the data only in memory
      * @return this builder
      */
     public ReplicaBuilder folder(Path path) {
         folder = path;
+        hasChosenFolder = true;
         return this;
     }
 
@@ -149,6 +177,18 @@ public final class ReplicaBuilder {
      */
     public ReplicaBuilder tokenFile(Path path) {
         client.tokenFile(path);
+        return this;
+    }
+
+    /**
+     * Sets a user name and a password, which count if there is no token.
+     *
+     * @param name the name of the user
+     * @param password the password
+     * @return this builder
+     */
+    public ReplicaBuilder user(String name, String password) {
+        client.user(name, password);
         return this;
     }
 
@@ -235,7 +275,7 @@ public final class ReplicaBuilder {
      * Sets the client certificate.
      *
      * @param certificate a PEM file with the certificate, followed by intermediate certificates
-     * @param key a PEM file with the private key in PKCS #8 format, without a passphrase
+     * @param key a PEM file with the private key in PKCS #8, PKCS #1 or SEC 1 format, without a passphrase
      * @return this builder
      * @throws IllegalArgumentException if one of the files is null
      */
@@ -256,6 +296,15 @@ public final class ReplicaBuilder {
     }
 
     /**
+     * Like {@link #open(Duration)}, with a timeout of 30 seconds.
+     *
+     * @return the replica
+     */
+    public Replica open() {
+        return open(TIMEOUT);
+    }
+
+    /**
      * Opens the replica. If there is a copy on disk, this method waits for a node only as long as
      * {@link #waitForCurrent(Duration)} allows.
      *
@@ -265,7 +314,7 @@ public final class ReplicaBuilder {
      *     copy is available in time ({@code UNREACHABLE}, with the last error as the cause); or if the thread is
      *     interrupted ({@code CLOSED})
      * @throws IllegalStateException if the tenant is not set
-     * @throws IllegalArgumentException if a URL is invalid
+     * @throws IllegalArgumentException if a URL or a variable is invalid
      */
     public Replica open(Duration timeout) {
         CompletableFuture<Replica> opened = openAsync(timeout);
@@ -289,9 +338,11 @@ public final class ReplicaBuilder {
      * @param timeout the maximum time to wait for the first copy
      * @return a future with the replica, which fails like {@link #open(Duration)}
      * @throws IllegalStateException if the tenant is not set
-     * @throws IllegalArgumentException if a URL is invalid
+     * @throws IllegalArgumentException if a URL or a variable is invalid
      */
     public CompletableFuture<Replica> openAsync(Duration timeout) {
-        return new Replica(this).start(folder, waitForCurrent, timeout);
+        Client.Builder complete = variables == null ? client : variables.complete(client);
+        Path path = variables == null || hasChosenFolder ? folder : variables.folderFor(complete.urls);
+        return new Replica(complete.build(), this).start(path, waitForCurrent, timeout);
     }
 }

@@ -35,6 +35,7 @@ final class ReplicaFile {
     private static final Duration TAKEOVER_AGE = Duration.ofMinutes(3);
     private static final Duration LEFTOVER_AGE = Duration.ofHours(1);
     private static final long REWRITE_BYTES_MIN = 1024 * 1024;
+    private static final long NO_CHECK = -1;
 
     private final Path folder;
     private final String tenant;
@@ -50,7 +51,12 @@ final class ReplicaFile {
     /** The copy in the file. */
     private Blocks.Saved stored = new Blocks.Saved(Copy.NONE, 0);
     private long writtenAt;
-    private long checkedAt;
+    private Blocks.Saved newest = stored;
+    /** The revision since which the newest copy has its data. */
+    private long changedAt;
+    private long changedAtLastCheck;
+    /** True while another process maintains the file. */
+    private boolean isReplaced;
     private Long failedAt;
     /** The last reported problem. */
     private String problem;
@@ -67,9 +73,14 @@ final class ReplicaFile {
 
     /** Returns the file name. Tenant names can be too long for it, or differ only in upper and lower case. */
     static String nameOf(String tenant) {
+        return "replica-" + hashOf(tenant);
+    }
+
+    /** Returns the first 16 hexadecimal digits of the SHA-256 hash. */
+    static String hashOf(String text) {
         try {
-            byte[] hash = MessageDigest.getInstance("SHA-256").digest(tenant.getBytes(StandardCharsets.UTF_8));
-            return "replica-" + HexFormat.of().formatHex(hash, 0, 8);
+            byte[] hash = MessageDigest.getInstance("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8));
+            return HexFormat.of().formatHex(hash, 0, 8);
         } catch (NoSuchAlgorithmException error) {
             throw new IllegalStateException("Every Java platform must support SHA-256.", error);
         }
@@ -94,22 +105,41 @@ final class ReplicaFile {
     /**
      * Stores the copy. A copy without changes is stored only if a minute has passed since the last one.
      *
-     * @param isLast if true, a copy without changes is also stored
+     * @param isLast if true, a copy without changes is also stored, and replaces an older file of another process
      */
     void write(Blocks.Saved copy, boolean isLast) {
-        if (copy == stored) return;
+        if (differ(copy.copy, newest.copy)) {
+            // The revisions of another history cannot be compared with those in the file.
+            if (copy.copy.revision < changedAt || !Objects.equals(copy.copy.identity, newest.copy.identity)) {
+                isReplaced = false;
+            }
+            changedAt = copy.copy.revision;
+        }
+        newest = copy;
+        store(isLast, isLast ? changedAt : NO_CHECK);
+    }
+
+    /** Takes over the file if another process has replaced it, and has ended or is behind. Call it regularly. */
+    void check() {
+        // The other process has had the time since the last check to store a change.
+        store(false, Math.min(changedAtLastCheck, changedAt));
+        changedAtLastCheck = changedAt;
+    }
+
+    /** @param revisionMin the revision that the file of another process must have, or {@link #NO_CHECK} */
+    private void store(boolean isLast, long revisionMin) {
         long now = nanoTime.getAsLong();
-        boolean hasChanges = copy.copy.collections != stored.copy.collections
-            || !Objects.equals(copy.copy.identity, stored.copy.identity);
-        // Without an identity, there is nothing to store.
-        if (!hasChanges && (copy.copy.identity == null || !isLast && now - writtenAt < MINUTE_NANOS)) return;
         if (!isLast && failedAt != null && now - failedAt < MINUTE_NANOS) return;
+        boolean hasData = newest.copy.identity != null;
+        boolean isDue = differ(newest.copy, stored.copy)
+            || hasData && newest != stored && (isLast || now - writtenAt >= MINUTE_NANOS);
         try {
-            if (copy.copy.identity == null) delete();
-            else if (file == null || fileBytes > rewriteBytes) create(copy);
-            else if (isOwner(now)) fileBytes += Blocks.write(file, stored.copy, copy);
-            else return;
-            stored = copy;
+            boolean isOutdated = hasData && revisionMin != NO_CHECK && !isOwner() && isOutdated(revisionMin);
+            if (!isOutdated && (!isDue || hasData && isReplaced)) return;
+            if (!hasData) delete();
+            else if (file == null || fileBytes > rewriteBytes) create(newest);
+            else fileBytes += Blocks.write(file, stored.copy, newest);
+            stored = newest;
             writtenAt = now;
             failedAt = null;
             report(null);
@@ -121,6 +151,10 @@ final class ReplicaFile {
         }
     }
 
+    private static boolean differ(Copy one, Copy other) {
+        return one.collections != other.collections || !Objects.equals(one.identity, other.identity);
+    }
+
     private void report(String newProblem) {
         if (Objects.equals(newProblem, problem)) return;
         problem = newProblem;
@@ -129,6 +163,7 @@ final class ReplicaFile {
 
     private void create(Blocks.Saved copy) throws IOException {
         close();
+        isReplaced = false;
         Files.createDirectories(folder);
         deleteLeftovers();
         ThreadLocalRandom.current().nextBytes(writerId);
@@ -147,7 +182,6 @@ final class ReplicaFile {
         }
         // At this size, about half of the file is superseded.
         rewriteBytes = Math.max(REWRITE_BYTES_MIN, fileBytes * 2);
-        checkedAt = nanoTime.getAsLong();
     }
 
     /** Only the user of the process can read the file. On Windows, the folder determines the permissions. */
@@ -171,26 +205,27 @@ final class ReplicaFile {
         }
     }
 
-    /**
-     * Returns false if another process has replaced the file and maintains it. If that process has ended, this process
-     * creates a new file next time.
-     */
-    private boolean isOwner(long now) throws IOException {
-        if (now - checkedAt < MINUTE_NANOS) return true;
-        byte[] header;
+    /** Returns false if this process has created no file, or if another process has replaced it. */
+    private boolean isOwner() throws IOException {
+        if (file == null) return false;
         try (InputStream in = Files.newInputStream(path)) {
-            header = in.readNBytes(Blocks.HEADER_BYTES);
+            byte[] header = in.readNBytes(Blocks.HEADER_BYTES);
+            if (header.length == Blocks.HEADER_BYTES && Arrays.equals(header, 8, 16, writerId, 0, 8)) return true;
         } catch (NoSuchFileException deleted) {
-            header = new byte[0];
+            // The next step creates it again.
         }
-        boolean isOwn = header.length == Blocks.HEADER_BYTES && Arrays.equals(header, 8, 16, writerId, 0, 8);
-        if (isOwn) checkedAt = now;
-        else if (header.length == 0 || isOld(path)) close();
-        return isOwn;
+        close();
+        isReplaced = true;
+        return false;
     }
 
-    private static boolean isOld(Path file) throws IOException {
-        return Files.getLastModifiedTime(file).toInstant().isBefore(Instant.now().minus(TAKEOVER_AGE));
+    private boolean isOutdated(long revisionMin) {
+        try (FileChannel other = FileChannel.open(path)) {
+            return Blocks.lastRevision(other) < revisionMin
+                || Files.getLastModifiedTime(path).toInstant().isBefore(Instant.now().minus(TAKEOVER_AGE));
+        } catch (IOException unusable) {
+            return true;
+        }
     }
 
     private void delete() throws IOException {

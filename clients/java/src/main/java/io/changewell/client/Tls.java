@@ -6,21 +6,14 @@ import java.net.http.HttpClient;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
-import java.security.KeyFactory;
 import java.security.KeyStore;
-import java.security.PrivateKey;
 import java.security.cert.Certificate;
 import java.security.cert.CertificateFactory;
-import java.security.spec.InvalidKeySpecException;
-import java.security.spec.PKCS8EncodedKeySpec;
 import java.time.Duration;
 import java.util.ArrayList;
-import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import javax.net.ssl.KeyManager;
 import javax.net.ssl.KeyManagerFactory;
 import javax.net.ssl.SSLContext;
@@ -30,9 +23,6 @@ import javax.net.ssl.X509TrustManager;
 
 /** Creates the HTTP client with the configured PEM files. Renewed files are used from the next request on. */
 final class Tls {
-    private static final Pattern KEY =
-        Pattern.compile("-----BEGIN PRIVATE KEY-----([A-Za-z0-9+/=\\s]+)-----END PRIVATE KEY-----");
-
     /** @param host empty unless the host needs a {@link HostTrustManager} */
     private record Use(String host, boolean isReconnecting) {}
 
@@ -106,7 +96,7 @@ final class Tls {
             throws GeneralSecurityException, IOException {
         if (certificate == null) return null;
         KeyStore store = emptyStore();
-        store.setKeyEntry("client", privateKey(keyPem), new char[0],
+        store.setKeyEntry("client", PrivateKeys.read(keyPem, key), new char[0],
             certificates(certificatePem, certificate).toArray(Certificate[]::new));
         KeyManagerFactory factory = KeyManagerFactory.getInstance(KeyManagerFactory.getDefaultAlgorithm());
         factory.init(store, new char[0]);
@@ -124,22 +114,5 @@ final class Tls {
         List<Certificate> all = List.copyOf(factory.generateCertificates(new ByteArrayInputStream(pem.getBytes())));
         if (all.isEmpty()) throw new IllegalArgumentException(file + " contains no certificate.");
         return all;
-    }
-
-    private PrivateKey privateKey(String pem) throws GeneralSecurityException {
-        Matcher matcher = KEY.matcher(pem);
-        if (!matcher.find()) {
-            throw new IllegalArgumentException(key + " contains no PKCS #8 key, which starts with -----BEGIN PRIVATE "
-                + "KEY-----. To convert a key, run: openssl pkcs8 -topk8 -nocrypt -in OLD -out NEW");
-        }
-        PKCS8EncodedKeySpec spec = new PKCS8EncodedKeySpec(Base64.getMimeDecoder().decode(matcher.group(1)));
-        for (String algorithm : List.of("EC", "RSA", "EdDSA")) {
-            try {
-                return KeyFactory.getInstance(algorithm).generatePrivate(spec);
-            } catch (InvalidKeySpecException otherAlgorithm) {
-                // Try the next one.
-            }
-        }
-        throw new IllegalArgumentException(key + " has an unsupported algorithm. Use an EC, RSA or Ed25519 key.");
     }
 }

@@ -1,5 +1,6 @@
 package io.changewell.client;
 
+import java.time.Instant;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
@@ -52,6 +53,20 @@ public final class View {
      */
     public SortedMap<String, String> collection(String name) {
         return new ReplicaMap<>(() -> this, view -> copy.rows(name), null, Row.TEXT, null, null, null);
+    }
+
+    /**
+     * Returns a value with its revision and the tenant that has it.
+     *
+     * @param collection the name of the collection
+     * @param key the key
+     * @return null if the key does not exist; {@link Effective#from()} is null without inheritance
+     */
+    public Effective effective(String collection, String key) {
+        Row row = Tree.get(copy.rows(collection), key);
+        if (row == null) return null;
+        Instant timestamp = Instant.ofEpochMilli(row.timestamp);
+        return new Effective(new Versioned<>(row.text, row.text, row.revision, timestamp), row.from, row.expiry);
     }
 
     /**

@@ -12,7 +12,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
 class ChangesTest {
-    private final LiveCopy live = new LiveCopy(null, null, null);
+    private final LiveCopy live = new LiveCopy("acme", null, null, null);
     private final Subscriber subscriber = new Subscriber();
 
     /** Records all signals. */

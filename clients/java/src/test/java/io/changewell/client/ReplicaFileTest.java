@@ -102,18 +102,48 @@ class ReplicaFileTest {
     }
 
     @Test
-    void leavesTheFileToAnotherProcessUntilThatProcessHasEnded() throws IOException {
+    void leavesTheFileToAnotherProcessUntilThatProcessHasEnded() {
         ReplicaFile file = open();
         put(file, "a", "1");
-        put(open(), "a", "2");
-        sleep(Duration.ofSeconds(61));
+        ReplicaFile other = open();
+        put(other, "a", "2");
+        file.check();
         put(file, "a", "3");
-        assertEquals(3, storedRevision());
-        changeModificationTime(file(), Duration.ofMinutes(4));
+        file.check();
+        assertEquals(3, storedRevision(), "the other process has time to store the change");
+        other.write(new Blocks.Saved(copy, 7), false);
+        file.check();
+        assertEquals(7, open().read().confirmedAt);
         put(file, "a", "4");
+        file.check();
+        file.check();
+        assertEquals(5, storedRevision());
         put(file, "a", "5");
         assertEquals(6, storedRevision());
         assertEquals(List.of(), problems);
+    }
+
+    @Test
+    void replacesAFileThatNoProcessMaintains() throws IOException {
+        ReplicaFile file = open();
+        put(file, "a", "1");
+        put(open(), "a", "2");
+        changeModificationTime(file(), Duration.ofMinutes(4));
+        file.check();
+        assertEquals(2, storedRevision());
+        Files.delete(file());
+        file.check();
+        assertEquals(2, storedRevision());
+    }
+
+    @Test
+    void keepsTheNewerFileOfAnotherProcessAtTheEnd() {
+        ReplicaFile file = open();
+        put(file, "a", "1");
+        Copy own = copy;
+        put(open(), "a", "2");
+        file.write(new Blocks.Saved(own, 0), true);
+        assertEquals(3, storedRevision());
     }
 
     @Test

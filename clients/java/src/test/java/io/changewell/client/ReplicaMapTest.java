@@ -18,7 +18,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class ReplicaMapTest {
-    private final LiveCopy live = new LiveCopy(null, null, null);
+    private final LiveCopy live = new LiveCopy("acme", null, null, null);
     private ReplicaMap<Object> map;
     private long revision;
 

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Test;
 class TrialTest {
     private final ConsumerState consumer =
         new ConsumerState(Replica.at("http://localhost:9000").consumer("café & bar", "web=1+ü").confirmManually());
-    private final LiveCopy live = new LiveCopy(consumer, view -> {
+    private final LiveCopy live = new LiveCopy("acme", consumer, view -> {
         if (view.collection("s").containsValue("0")) throw new IllegalArgumentException("zero");
     }, null);
 

@@ -7,6 +7,7 @@ import io.changewell.client.Effective;
 import io.changewell.client.Expiry;
 import io.changewell.client.Index;
 import io.changewell.client.Json;
+import io.changewell.client.LocalReplica;
 import io.changewell.client.Replica;
 import io.changewell.client.ReplicaBuilder;
 import io.changewell.client.ReplicaMap;
@@ -49,6 +50,7 @@ public final class Adapter {
         final Map<String, Index<String, Object>> indexes = new ConcurrentHashMap<>();
         final List<Long> validated;
         final CompletableFuture<Void> resumed = new CompletableFuture<>();
+        LocalReplica local;
 
         Session(CompletableFuture<Replica> opened, List<Long> validated) {
             this.validated = validated;
@@ -72,6 +74,11 @@ public final class Adapter {
 
         String[] texts(String name) {
             return ((List<?>) members.get(name)).toArray(String[]::new);
+        }
+
+        @SuppressWarnings("unchecked")
+        <V> Map<String, V> map(String name) {
+            return (Map<String, V>) members.get(name);
         }
 
         long number(String name) {
@@ -100,7 +107,8 @@ public final class Adapter {
             if (call.text("call").equals("exit")) return;
             if (call.text("call").equals("crash")) throw new IllegalStateException("The adapter crashes.");
             // Sessions must exist when the next call arrives.
-            CompletableFuture<?> result = call.text("call").equals("open") ? tryOpen(call)
+            boolean opens = List.of("open", "connect", "local").contains(call.text("call"));
+            CompletableFuture<?> result = opens ? tryOpen(call)
                 : CompletableFuture.supplyAsync(() -> {
                     try {
                         return run(call);
@@ -172,14 +180,15 @@ public final class Adapter {
 
     private static CompletableFuture<Object> tryOpen(Call call) {
         try {
-            return open(call);
-        } catch (IllegalArgumentException invalid) {
+            return call.text("call").equals("local") ? openLocal(call) : open(call);
+        } catch (IllegalArgumentException | ChangewellException invalid) {
             return CompletableFuture.failedFuture(invalid);
         }
     }
 
     private static CompletableFuture<Object> open(Call call) {
-        ReplicaBuilder builder = Replica.at(call.texts("urls")).tenant(call.text("tenant"));
+        ReplicaBuilder builder = call.has("environment") ? Replica.builder(call.text("tenant"), call.map("environment"))
+            : Replica.at(call.texts("urls")).tenant(call.text("tenant"));
         if (call.has("folder")) builder.folder(Path.of(call.text("folder")));
         if (call.has("token")) builder.token(() -> call.text("token"));
         if (call.has("tokenFile")) builder.tokenFile(Path.of(call.text("tokenFile")));
@@ -193,7 +202,22 @@ public final class Adapter {
         if (call.has("waitForCurrentMs")) builder.waitForCurrent(Duration.ofMillis(call.number("waitForCurrentMs")));
         List<Long> validated = new CopyOnWriteArrayList<>();
         if (call.has("rejectText")) builder.validator(view -> validate(view, call.text("rejectText"), validated));
-        Session session = new Session(builder.openAsync(Duration.ofMillis(call.number("timeoutMs"))), validated);
+        return add(call, new Session(builder.openAsync(Duration.ofMillis(call.number("timeoutMs"))), validated));
+    }
+
+    private static CompletableFuture<Object> openLocal(Call call) {
+        Map<String, Map<String, String>> values = call.has("values") ? call.map("values")
+            : call.has("collection") ? LocalReplica.read(Path.of(call.text("file")), call.text("collection"))
+            : LocalReplica.read(Path.of(call.text("file")));
+        List<Long> validated = new CopyOnWriteArrayList<>();
+        LocalReplica local = LocalReplica.of(values,
+            builder -> builder.validator(view -> validate(view, call.text("rejectText"), validated)));
+        Session session = new Session(CompletableFuture.completedFuture(local.replica()), validated);
+        session.local = local;
+        return add(call, session);
+    }
+
+    private static CompletableFuture<Object> add(Call call, Session session) {
         SESSIONS.put(call.text("replica"), session);
         return session.opened.thenApply(replica -> {
             replica.onChange(session.steps::add);
@@ -233,6 +257,14 @@ public final class Adapter {
             }
             case "reject" -> {
                 call.replica().reject(call.number("revision"), call.text("reason"));
+                yield null;
+            }
+            case "localSet" -> {
+                call.session().local.set(call.text("collection"), call.text("key"), call.text("text"));
+                yield null;
+            }
+            case "localDelete" -> {
+                call.session().local.delete(call.text("collection"), call.text("key"));
                 yield null;
             }
             case "index" -> index(call);
