@@ -22,6 +22,7 @@ const folders = {
 const ecosystem = {
   'clients/go/test': ['koanf'],
   'clients/node/test': ['expiry', 'package', 'reference'],
+  'clients/python/test': ['hosts'],
   'test/app': [
     'blocked-output', 'build', 'certs', 'closed-terminal', 'cluster', 'confirm', 'native-modules', 'one-file', 'package', 'progress',
     'terminal-output',

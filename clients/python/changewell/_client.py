@@ -1,11 +1,10 @@
+import _socket
 import json
-import os
 import random
 import secrets
 import selectors
 import socket
 import ssl
-import threading
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
@@ -14,6 +13,7 @@ from typing import Any
 from ._address import Address, parse_address
 from ._credentials import Certificates, Token
 from ._error import ChangewellError
+from ._threads import RLock
 
 CLUSTER_HEADER = "Changewell-Cluster-Id"
 
@@ -28,14 +28,17 @@ _DOCUMENT_BYTES_MAX = 1 << 20
 class Client:
     """Sends all requests to the same node, until the follower moves on. Follows no redirects."""
 
-    def __init__(self, urls: Sequence[str], token: Token, certificates: Certificates) -> None:
+    def __init__(
+        self, urls: Sequence[str], token: Token, basic: str | None, certificates: Certificates
+    ) -> None:
         if not urls:
             raise ValueError("The option url must contain at least one URL.")
         # A random order spreads the replicas over the cluster, also if the program seeds `random`.
         self.nodes = random.SystemRandom().sample([parse_address(url) for url in urls], len(urls))
         self.token = token
-        self.connecting = threading.Lock()
+        self.connecting = RLock()
         self.is_reconnecting = False  # True after a pause of the follower, if the replica has a copy.
+        self._basic = basic
         self._certificates = certificates
         self._sockets: set[socket.socket] = set()
         self._reporting: set[socket.socket] = set()  # Has the connection of an open report.
@@ -60,7 +63,7 @@ class Client:
         node, token = self.nodes[0], self.token.read()
         method = "GET" if body is None else "POST"
         headers = {**headers, "Changewell-Consumer": self._consumer_id}
-        if authorization := f"Bearer {token}" if token else node.authorization:
+        if authorization := f"Bearer {token}" if token else self._basic or node.authorization:
             headers["Authorization"] = authorization
         with ExitStack() as closing, ExitStack() as stack:
             try:
@@ -134,20 +137,27 @@ class Client:
 
     def reset_after_fork(self) -> None:
         """Drop the inherited connections. A shutdown would also end them for the parent."""
-        self.connecting = threading.Lock()
+        self.connecting = RLock()
         self._consumer_id = secrets.token_hex(16)
         self._kept = {}
         self._reporting = set()
         while self._sockets:
-            with suppress(OSError):
-                os.close(self._sockets.pop().detach())
+            with suppress(OSError, TypeError):
+                _socket.socket.close(_plain(self._sockets.pop()))
 
 
 def _shut_down(channels: set[socket.socket]) -> None:
     for channel in channels.copy():
-        with suppress(OSError):
-            # The method of SSLSocket would remove the TLS state, which another thread is using.
-            socket.socket.shutdown(channel, socket.SHUT_RDWR)
+        with suppress(OSError, TypeError):
+            _socket.socket.shutdown(_plain(channel), socket.SHUT_RDWR)
+
+
+def _plain(channel: socket.socket) -> Any:
+    """Return the socket for the methods of the base class, which raise TypeError if gevent has closed it.
+
+    The methods of SSLSocket and of gevent change state that belongs to another thread.
+    """
+    return getattr(channel, "_sock", channel)
 
 
 def from_document(document: Any) -> ChangewellError:

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 from urllib.parse import urlencode
 
+from ._hidden import HiddenKeys, Write
 from ._loops import Loops
 from ._trial import TrialHistory
 
@@ -61,6 +62,8 @@ class ConsumerState:
         self._step = 0  # The revision of the last snapshot that concerns the program.
         self._confirmed = 0
         self._rejected: Rejection | None = None
+        self._writes: list[Write] = []  # The new values of the last step.
+        self.hidden = HiddenKeys()
         self.loops = Loops()
         self.trials = TrialHistory()
 
@@ -86,7 +89,7 @@ class ConsumerState:
     def has_step_after(self, revision: int) -> bool:
         return self._step > revision
 
-    def start_step(self, before: int, revision: int) -> None:
+    def start_step(self, before: int, revision: int, writes: list[Write]) -> None:
         """Take the revisions of the copy before and after the step."""
         applied = before if before < revision else 0
         if self._rejected is not None:
@@ -102,7 +105,7 @@ class ConsumerState:
             self.loops.failure = None
         if revision < self._step or not self._options.manual:
             self._rejected = None
-        self._step = revision
+        self._step, self._writes = revision, writes
 
     def confirm(self, revision: int) -> None:
         self._confirmed = max(self._confirmed, revision)
@@ -125,6 +128,8 @@ class ConsumerState:
         if failure is not None and not self._options.manual:
             revision = min(revision, failure.applied)
             rejected = rejected or rejection_of(failure.revision, failure.reason)
+        if rejected is None and (reason := self.hidden.reason_against(self._writes)):
+            rejected = rejection_of(self._step, reason)
         report: dict[str, Any] = {"name": self._name, "instance": self._instance, "revision": revision}
         if self._options.collections:
             report["collections"] = list(self._options.collections)

@@ -1,3 +1,4 @@
+import base64
 import os
 import re
 import ssl
@@ -16,6 +17,14 @@ def absolute(path: StrPath | None) -> Path | None:
     return None if path is None else Path(path).absolute()
 
 
+def basic_authorization(user: str | None) -> str | None:
+    if not user:
+        return None
+    if ":" not in user:
+        raise ValueError("The user must have the form name:password.")
+    return "Basic " + base64.b64encode(user.encode()).decode()
+
+
 class Token:
     """A fixed token, or the last valid content of a file."""
 
@@ -25,7 +34,7 @@ class Token:
         self._last = (token or "").strip()
         self._file = absolute(file)
         if self._last and not _TOKEN.fullmatch(self._last):
-            raise ValueError("The option token must be one word of ASCII text.")
+            raise ValueError("The token must be one word of ASCII text.")
 
     def read(self) -> str:
         if self._file is None:
@@ -60,7 +69,12 @@ class Certificates:
     def context(self) -> ssl.SSLContext:
         try:
             contents = [file.read_bytes() for file in self._files if file is not None]
-            if self._cached is None or self._cached[0] != contents:
+            # A context from before the patches of gevent no longer works.
+            if (
+                self._cached is None
+                or self._cached[0] != contents
+                or type(self._cached[1]) is not ssl.SSLContext
+            ):
                 self._cached = (contents, self._load())
         except OSError as error:
             raise OSError(f"cannot read ca_file, cert_file or key_file as PEM: {error}") from error

@@ -1,18 +1,19 @@
 import hashlib
 import os
-import threading
 import time
 from collections.abc import Iterable
 from contextlib import suppress
 from io import FileIO
 from pathlib import Path
 
-from ._error import log
-from ._format import HEADER_BYTES, MAGIC, decode_file, encode_step
+from ._error import is_denial, log
+from ._format import HEADER_BYTES, MAGIC, decode_file, encode_step, last_step
 from ._snapshot import Snapshot, has_copy
 from ._state import State
+from ._threads import RLock
 from ._trial import without_trial
 
+_CHECK_SECONDS = 2
 _SAVE_SECONDS = 60
 _ABANDONED_SECONDS = 3 * _SAVE_SECONDS
 _UNFINISHED_SECONDS = 3600
@@ -31,13 +32,15 @@ class CopyFile:
         self._state = state
         self._copy_name = f"{tenant}\ninherit" if state.inherit else tenant
         self._path = folder / f"replica-{hashlib.sha256(self._copy_name.encode()).hexdigest()[:16]}"
-        self._lock = threading.Lock()
+        self._lock = RLock()
         self._saved = Snapshot()
         self._header: bytes | None = None  # Identifies the file that this process has created.
         self._size = self._first_size = 0
+        self._changed_at = 0  # The revision of the last saved change. A file with a lower one is out of date.
+        self._scanned = (b"", HEADER_BYTES, 0)  # The header of another file, and its last known step.
 
     def reset_after_fork(self) -> None:
-        self._lock = threading.Lock()
+        self._lock = RLock()
         self._header = None
 
     def load(self) -> str | None:
@@ -50,39 +53,77 @@ class CopyFile:
             return f"The stored copy cannot be read: {error}"
         if not has_copy(self._saved):
             return f"The file {self._path} has no intact copy of this tenant."
+        self._changed_at = self._saved.revision
         reason = self._state.start_with(self._saved)
         return reason and f"The program rejects the stored copy: {reason}"
 
     def keep_saving(self) -> None:
-        state = self._state
-        while not state.closed.is_set():
-            (state.closed if self.problem else state.save_due).wait(_SAVE_SECONDS)
-            state.save_due.clear()
-            if not state.closed.is_set():
-                self.save()
+        state, saved_at = self._state, time.monotonic()
+        while True:
+            is_due = state.closed.wait(_SAVE_SECONDS) if self.problem else state.save_due.wait(_CHECK_SECONDS)
+            if state.closed.is_set():
+                return
+            if is_due or time.monotonic() >= saved_at + _SAVE_SECONDS:
+                state.save_due.clear()
+                saved_at = time.monotonic()
+                self.save(must_check=not is_due)
+            else:
+                self.save(must_write=False)
 
-    def save(self) -> None:
+    def save(self, *, must_write: bool = True, must_check: bool = True) -> None:
+        """Write the newest state, and check the file of another process. That needs time for each change."""
         with self._lock:
+            before, snapshot = self.problem, without_trial(self._state.snapshot)
             try:
-                self._write(without_trial(self._state.snapshot))
+                if must_write:
+                    self._write(snapshot)
+                if must_check and has_copy(snapshot) and self._is_outdated():
+                    self._replace(snapshot)
+                    self._saved = snapshot
                 self.problem = None
             except Exception as error:
                 # The end of the file may be damaged, so the next attempt creates a new file.
                 self._header = None
                 self.problem = f"The copy in {self._path.parent} is out of date: {error}"
-                log.warning("%s", self.problem)
+            if (before is None) != (self.problem is None):
+                log.warning("%s", self.problem or f"The copy in {self._path.parent} is saved again")
 
     def _write(self, snapshot: Snapshot) -> None:
-        if snapshot is self._saved or (self._header is None and self._is_recent_enough(snapshot)):
+        saved = self._saved
+        if snapshot is saved or (self._header is None and self._is_recent_enough(snapshot)):
             return
+        # The revisions of another history say nothing about the file.
+        is_other_history = snapshot._origin != saved._origin or snapshot.revision < saved.revision
+        is_large = self._size > max(_COMPACT_BYTES_MIN, 2 * self._first_size)
         if not has_copy(snapshot):
             self._header = None
             self._path.unlink(missing_ok=True)
-        elif self._header is None or self._size > max(_COMPACT_BYTES_MIN, 2 * self._first_size):
+        elif self._header is None or is_other_history or is_large:
             self._replace(snapshot)
         else:
             self._append(snapshot)
+        if is_other_history or snapshot.collections is not saved.collections:
+            self._changed_at = snapshot.revision
         self._saved = snapshot
+
+    def _is_outdated(self) -> bool:
+        """Return whether the file belongs to a process that is behind, or that has ended."""
+        try:
+            with FileIO(self._path) as file:
+                header = file.read(HEADER_BYTES)
+                if header == self._header:
+                    return False
+                start = self._scanned[1:] if header == self._scanned[0] else (HEADER_BYTES, 0)
+                self._scanned = (header, *last_step(file, *start))
+            # Without a connection, nothing touches the file, and this process has nothing newer.
+            is_abandoned = self._state.name == "current" and _is_older(self._path, _ABANDONED_SECONDS)
+            return self._scanned[2] < self._changed_at or is_abandoned
+        except FileNotFoundError:
+            # Another process may have deleted the copy because access is denied.
+            problem = self._state.problem
+            return problem is None or not is_denial(problem)
+        except PermissionError:
+            return True
 
     def _is_recent_enough(self, snapshot: Snapshot) -> bool:
         saved = self._saved
@@ -92,16 +133,11 @@ class CopyFile:
         return is_same_data and (snapshot.confirmed_at - saved.confirmed_at).total_seconds() < _SAVE_SECONDS
 
     def _append(self, snapshot: Snapshot) -> None:
-        """Append a step without a sync, because a node still has the changes."""
+        """Append a step to the own file. It needs no sync, because a node still has the changes."""
         with suppress(FileNotFoundError, PermissionError), FileIO(self._path, "r+") as file:
             if file.read(HEADER_BYTES) == self._header:
                 file.seek(0, os.SEEK_END)
                 self._size = _write_all(file, encode_step(self._copy_name, self._saved, snapshot))
-                return
-            # Another process has replaced the file, and updates it as long as it runs.
-            if not _is_older(self._path, _ABANDONED_SECONDS):
-                return
-        self._replace(snapshot)
 
     def _replace(self, snapshot: Snapshot) -> None:
         folder = self._path.parent

@@ -110,7 +110,7 @@ class Follower:
         path = f"/tenants/{tenant_id}/changes?since={base.revision}"
         with self._open(path, base, Prefer="until-end") as response:
             cluster_id = response.getheader(CLUSTER_HEADER, cluster_id)
-            base = replace(base, _origin=Origin(cluster_id, tenant_id), _decrypt=self._state.decrypt)
+            base = self._state.adopt(replace(base, _origin=Origin(cluster_id, tenant_id)))
             # Only the end of this feed is a consistent state.
             feed = read_feed(response, base, self._state.snapshot._trial)
             end = next(progress for progress in feed if progress.at_end)

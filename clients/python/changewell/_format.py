@@ -1,13 +1,14 @@
 """The format of the copy on disk: see docs/internals/replica-file.md."""
 
 import json
+import os
 import struct
 import zlib
 from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime, timedelta, timezone
 from io import BytesIO
-from typing import Any
+from typing import Any, BinaryIO
 
 from ._snapshot import Draft, Origin, Snapshot, Value, writes_between
 
@@ -93,6 +94,21 @@ def decode_file(copy_name: str, file: bytes) -> Snapshot:
         return draft.commit(revision, _time_of(confirmed_ms))
     except (OverflowError, TypeError, ValueError, struct.error):
         return Snapshot()
+
+
+def last_step(file: BinaryIO, start: int, revision: int) -> tuple[int, int]:
+    """Return the end and the revision of the last complete step. Reads only the heads after a known step."""
+    size, end = file.seek(0, os.SEEK_END), start
+    while start + _BLOCK_HEAD.size + _BLOCK_START.size <= size:
+        file.seek(start)
+        length, _ = _BLOCK_HEAD.unpack(file.read(_BLOCK_HEAD.size))
+        flags, block_revision, _ = _BLOCK_START.unpack(file.read(_BLOCK_START.size))
+        start += _BLOCK_HEAD.size + length
+        if length < _BLOCK_START.size or start > size:
+            break
+        if not flags & _CONTINUED:
+            end, revision = start, block_revision
+    return end, revision
 
 
 class _Reader(BytesIO):

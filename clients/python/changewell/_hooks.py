@@ -6,6 +6,8 @@ import threading
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
+from ._hosts import on_celery_child_end
+
 
 class Hooks(NamedTuple):
     on_exit: Callable[[bool], None]  # The argument is true after a crash.
@@ -43,6 +45,7 @@ def add(hooks: Hooks) -> None:
         if not _process.hooks:
             atexit.register(_at_exit)
             threading.excepthook = _process.excepthook = _Excepthook()
+            on_celery_child_end(_end)
             multiprocessing = sys.modules.get("multiprocessing")
             if multiprocessing is not None and multiprocessing.parent_process() is not None:
                 _add_finalizer(_process)
@@ -65,6 +68,7 @@ def remove(hooks: Hooks) -> None:
 
 def reset_after_fork() -> None:
     _process.lock = threading.RLock()
+    on_celery_child_end(_end)
     util = sys.modules.get("multiprocessing.util")
     if util is not None and not _process.is_watching_forks:
         # A new child of multiprocessing deletes its finalizers, and then calls this function.

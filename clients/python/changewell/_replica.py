@@ -14,21 +14,25 @@ from weakref import WeakSet
 from . import _hooks
 from ._client import Client
 from ._consumer import Consumer, ConsumerState
-from ._credentials import Certificates, StrPath, Token
+from ._credentials import Certificates, StrPath, Token, basic_authorization
 from ._error import ChangewellError, is_denial, log
 from ._file import CopyFile
 from ._follower import Follower
+from ._hosts import is_pool_worker, is_repeating_main, is_starting_subprocess, is_uwsgi_master, uwsgi_problem
 from ._loops import Loop
 from ._reporter import Reporter
 from ._snapshot import Snapshot
 from ._state import State, Status
 from ._target import Target
+from ._threads import Event, on_greenlet_error, start_thread
 
 _DEFAULT_CONSUMER = Consumer()
 # Without this wait, a bad value on disk could end each start of a program before the undo arrives.
 _WAIT_FOR_CURRENT_SECONDS = 2
 _STOP_REPORT_SECONDS = 0.5
 _FAIL_REPORT_SECONDS = 3  # A writer may be waiting for this report.
+# A new child may still close all descriptors, start another program, or end with os._exit.
+_FORK_QUIET_SECONDS = 1
 
 
 class Replica:
@@ -56,6 +60,7 @@ class Replica:
             turns them off.
         token: A bearer token.
         token_file: Replaces `token`, and is read before each request.
+        user: Replaces `token` with "name:password".
         ca_file: The trusted CAs as PEM. Default: the CAs of the system.
         cert_file: A client certificate as PEM.
         key_file: The private key of the client certificate.
@@ -80,13 +85,17 @@ class Replica:
         consumer: Consumer | None = _DEFAULT_CONSUMER,
         token: str | None = None,
         token_file: StrPath | None = None,
+        user: str | None = None,
         ca_file: StrPath | None = None,
         cert_file: StrPath | None = None,
         key_file: StrPath | None = None,
     ) -> None:
         urls = [url] if isinstance(url, str) else url
         identity = consumer or _DEFAULT_CONSUMER
-        self._client = Client(urls, Token(token, token_file), Certificates(ca_file, cert_file, key_file))
+        if user and (token or token_file):
+            raise ValueError("Set only one of the options token, token_file and user.")
+        certificates = Certificates(ca_file, cert_file, key_file)
+        self._client = Client(urls, Token(token, token_file), basic_authorization(user), certificates)
         self._target = Target(self._client, tenant, rings, identity.instance or socket.gethostname())
         self._state = State(
             tenant=tenant,
@@ -99,8 +108,9 @@ class Replica:
         self._file = CopyFile(Path(folder).absolute(), self.ring or tenant, self._state) if folder else None
         self._wait_for_current = wait_for_current
         self._timeout = timeout
-        self._is_consumer = bool(consumer)
-        self._reporter: threading.Thread | None = None
+        self._is_consumer = bool(consumer) and not (is_repeating_main() and is_pool_worker())
+        self._reporter_ended: Event | None = None
+        self._is_used = Event()  # After a fork, the first use ends the quiet time.
         self._is_started = self._has_opened = False
         self._hooks = _hooks.Hooks(self._end_with_process, self._state.fail_loops)
         self._pid = os.getpid()
@@ -128,7 +138,7 @@ class Replica:
         if self._file is not None:
             # A short program can end before a thread has written the file.
             self._file.save()
-            _start(self._file.keep_saving)
+            start_thread(self._file.keep_saving)
         return self
 
     async def aopen(self) -> Replica:
@@ -136,14 +146,16 @@ class Replica:
         try:
             return await asyncio.to_thread(self.open)
         except asyncio.CancelledError:
-            _start(self.close)
+            start_thread(self.close)
             raise
 
     def _wait_for_data(self) -> None:
         state = self._state
+        if (host_problem := uwsgi_problem()) is not None:
+            log.warning("%s", host_problem)
         file_problem = None if self._file is None else self._file.load()
         first_name = state.name
-        self._connect()
+        self._connect(is_reporting=not is_uwsgi_master())
 
         def is_refused() -> bool:
             return state.problem is not None and (state.held is not None or is_denial(state.problem))
@@ -154,8 +166,11 @@ class Replica:
 
         seconds = self._wait_for_current
         limit = min(self._timeout, _WAIT_FOR_CURRENT_SECONDS if seconds is None else seconds)
+        state.wait(is_settled, self._timeout if first_name == "starting" else limit)
+        if first_name != "starting" and (problem := state.problem) is not None:
+            # A short program would otherwise use the old copy without a warning.
+            state.problem_log.note(problem, is_outage_certain=True)
         with state.lock:
-            state.wait(is_settled, self._timeout if first_name == "starting" else limit)
             self._check_not_closed()
             if state.name != "starting":
                 return
@@ -165,19 +180,20 @@ class Replica:
         message = f"The replica of tenant {state.tenant!r} did not open in time: {problem}"
         raise ChangewellError(problem.code, f"{message}. {file_problem}" if file_problem else message)
 
-    def _connect(self) -> None:
+    def _connect(self, *, is_reporting: bool) -> None:
+        """A process must not report if its usual end looks like a crash, because that aborts rollouts."""
         announcement = self._state.consumer.announcement(self._client.first_consumer_id)
         follower = Follower(
             self._client, self._target, self._state, announcement if self._is_consumer else None
         )
-        _start(follower.run)
-        if self._is_consumer:
-            self._reporter = _start(Reporter(self._client, self._state).run)
+        start_thread(follower.run)
+        if self._is_consumer and is_reporting:
+            self._reporter_ended = start_thread(Reporter(self._client, self._state).run)
 
     @property
     def snapshot(self) -> Snapshot:
         """The newest accepted data. Reading it never blocks."""
-        self._check_process()
+        self._use()
         if not self._has_opened:
             raise ChangewellError("CLOSED", "The replica has no data yet. Call open() first.")
         return self._state.snapshot
@@ -189,7 +205,7 @@ class Replica:
 
     @property
     def status(self) -> Status:
-        self._check_process()
+        self._use()
         state = self._state
         storage_problem = None if self._file is None else self._file.problem
         with state.lock:
@@ -206,8 +222,9 @@ class Replica:
         The replica confirms a snapshot when the body of the loop has finished it. If an exception of the
         body ends the thread, the replica reports a rejection until the body of a new loop succeeds.
         """
-        seen = -1
-        with self._state.loop(threading.current_thread()) as loop:
+        seen, owner = -1, threading.current_thread()
+        on_greenlet_error(partial(self._state.fail_loops, owner))
+        with self._state.loop(owner) as loop:
             while self._has_step_after(seen):
                 seen, snapshot = self._newest_step(loop)
                 yield snapshot
@@ -300,8 +317,7 @@ class Replica:
         # Programs register `close` with atexit, which also runs after a crash.
         self._state.close(has_failed=has_failed, is_crash=not has_failed and _hooks.has_crashed())
         _hooks.remove(self._hooks)
-        if self._reporter is not None:
-            self._reporter.join(_FAIL_REPORT_SECONDS if has_failed else _STOP_REPORT_SECONDS)
+        self._wait_for_last_report(_FAIL_REPORT_SECONDS if has_failed else _STOP_REPORT_SECONDS)
         self._client.close()
         if self._file is not None and self._has_opened:
             self._file.save()
@@ -311,8 +327,14 @@ class Replica:
         if self._pid != os.getpid():
             return
         self._state.leave(is_crash=is_crash)
-        if self._reporter is not None and not is_crash:
-            self._reporter.join(_STOP_REPORT_SECONDS)
+        if self._file is not None:
+            self._file.save()
+        if not is_crash:
+            self._wait_for_last_report(_STOP_REPORT_SECONDS)
+
+    def _wait_for_last_report(self, seconds: float) -> None:
+        if self._reporter_ended is not None:
+            self._reporter_ended.wait(seconds)
 
     def _check_not_closed(self) -> None:
         if self._state.name == "closed":
@@ -336,29 +358,30 @@ class Replica:
 
     def _restart_after_fork(self) -> None:
         """Start the threads again, because a child has only the thread that has forked."""
-        self._reporter = None
+        self._reporter_ended, self._is_used = None, Event()
         for part in (self._state, self._client, self._file):
             if part is not None:
                 part.reset_after_fork()
-        if self._has_opened and self._state.name != "closed":
-            self._connect()
-            if self._file is not None:
-                _start(self._file.keep_saving)
         self._pid = os.getpid()
+        if self._has_opened and self._state.name != "closed":
+            start_thread(self._resume_in_child)
 
-    def _check_process(self) -> None:
+    def _resume_in_child(self) -> None:
+        self._is_used.wait(_FORK_QUIET_SECONDS)
+        if not self._state.left.is_set():
+            self._connect(is_reporting=not is_pool_worker())
+            if self._file is not None:
+                self._file.keep_saving()
+
+    def _use(self) -> None:
         """Fail instead of serving frozen values if a server has forked without telling Python."""
-        if self._pid != os.getpid():
+        if self._pid != os.getpid() and not is_starting_subprocess():
             raise RuntimeError(
                 "This process was forked without the fork handlers of Python, so the replica has no threads. "
                 "Create the replica in each worker. In uWSGI, set lazy-apps."
             )
-
-
-def _start(run: Callable[[], None]) -> threading.Thread:
-    thread = threading.Thread(target=run, name=f"changewell {run.__qualname__}", daemon=True)
-    thread.start()
-    return thread
+        if not self._is_used.is_set():
+            self._is_used.set()
 
 
 _replicas: WeakSet[Replica] = WeakSet()
@@ -368,15 +391,16 @@ _forking = threading.local()
 def _before_fork() -> None:
     """Wait for new connections. A child would inherit their locks in the resolver and in OpenSSL."""
     _forking.locks = ExitStack()
-    for replica in list(_replicas):
+    for replica in [] if is_starting_subprocess() else list(_replicas):
         if replica._client.connecting.acquire(timeout=1):
             _forking.locks.callback(replica._client.connecting.release)
 
 
 def _after_fork_in_child() -> None:
-    _hooks.reset_after_fork()
-    for replica in list(_replicas):
-        replica._restart_after_fork()
+    if not is_starting_subprocess():
+        _hooks.reset_after_fork()
+        for replica in list(_replicas):
+            replica._restart_after_fork()
 
 
 if hasattr(os, "register_at_fork"):

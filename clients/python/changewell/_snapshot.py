@@ -7,6 +7,7 @@ from datetime import datetime
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
+from ._hidden import HiddenKeys
 from ._sealed import Decrypt, open_sealed
 
 
@@ -68,6 +69,7 @@ class Snapshot:
     collections: Mapping[str, Mapping[str, Value]] = field(default_factory=lambda: _EMPTY, repr=False)
     _origin: Origin = field(default_factory=Origin, repr=False)
     _decrypt: Decrypt | None = field(default=None, repr=False)
+    _hidden: HiddenKeys = field(default_factory=HiddenKeys, repr=False)
     _trial: Trial = field(default=NO_TRIAL, repr=False)
     _committed: Snapshot | None = field(default=None, repr=False)  # The same revision without the trial.
 

@@ -1,5 +1,4 @@
 import asyncio
-import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
@@ -10,8 +9,10 @@ from ._consumer import ConsumerState, Rejection, rejection_of
 from ._error import ChangewellError, is_denial, log
 from ._feed import Progress
 from ._loops import Loop, Owner
+from ._problem_log import ProblemLog
 from ._sealed import Decrypt
-from ._snapshot import Snapshot, Trial
+from ._snapshot import Snapshot, Trial, Value
+from ._threads import Event, Notifier, RLock
 from ._trial import moved_to, with_fallbacks, with_trial
 
 StateName = Literal["starting", "current", "stale", "gone", "closed"]
@@ -66,28 +67,40 @@ class State:
         self._refusal: Rejection | None = None  # The node still sends a trial that `validate` has rejected.
         self.last_report: Report | None = None
         self.have_all_urls_failed = False
-        self._create_locks()
+        self.problem_log = ProblemLog(self.tenant)
+        self.create_locks()
 
-    def _create_locks(self) -> None:
-        self.lock = threading.Condition()
-        self.closed = threading.Event()
-        self.left = threading.Event()  # The reporter sends `last_report` and ends.
-        self.report_due = threading.Event()
-        self.report_now = threading.Event()  # Ends the pause after a report.
-        self.save_due = threading.Event()
+    def create_locks(self) -> None:
+        self.lock = RLock()
+        self._changed = Notifier()
+        self.closed = Event()
+        self.left = Event()  # The reporter sends `last_report` and ends.
+        self.report_due = Event()
+        self.report_now = Event()  # Ends the pause after a report.
+        self.save_due = Event()
         self._tasks: dict[asyncio.Event, asyncio.AbstractEventLoop] = {}
 
     def reset_after_fork(self) -> None:
         """Replace the locks, which threads of the parent may hold."""
-        self._create_locks()
+        self.create_locks()
         self.consumer.reset_after_fork()
         self.held = self.last_report = None
         if self.name == "current":
             self.name = "stale"
 
+    def adopt(self, snapshot: Snapshot) -> Snapshot:
+        """Link a snapshot, and those that are built on it, to this replica."""
+        return replace(snapshot, _decrypt=self.decrypt, _hidden=self.consumer.hidden)
+
+    def accept_local(self, snapshot: Snapshot) -> None:
+        reason = self._reason_against(snapshot)
+        if reason is not None:
+            raise _rejected(snapshot, reason)
+        self._publish(snapshot, "current", None)
+
     def start_with(self, stored: Snapshot) -> str | None:
         """Use the copy from the disk, or return the reason why the program rejects it."""
-        stored = replace(stored, _decrypt=self.decrypt)
+        stored = self.adopt(stored)
         reason = self._reason_against(stored)
         if reason is None:
             self._publish(stored, "stale", None)
@@ -202,8 +215,7 @@ class State:
 
     def wait(self, condition: Callable[[], bool], timeout: float | None = None) -> None:
         """Wait until the condition is true, the replica closes, or the time ends."""
-        with self.lock:
-            self.lock.wait_for(lambda: condition() or self.name == "closed", timeout)
+        self._changed.wait(lambda: condition() or self.name == "closed", timeout, in_program=True)
 
     async def wait_async(self, condition: Callable[[], bool]) -> None:
         """Like `wait`, but occupy no thread."""
@@ -245,8 +257,7 @@ class State:
         held = Held(
             rejection_of(candidate.revision, reason, trial_id), candidate._origin.tenant_id, is_reload
         )
-        problem = ChangewellError("REJECTED", f"The program rejects revision {candidate.revision}: {reason}")
-        self._publish(self.snapshot, self._name_with_problem(), problem, held, refusal)
+        self._publish(self.snapshot, self._name_with_problem(), _rejected(candidate, reason), held, refusal)
 
     def _name_with_problem(self) -> StateName:
         return "stale" if self.name == "current" else self.name
@@ -261,26 +272,41 @@ class State:
     ) -> None:
         # The comparison can take milliseconds, and an event loop must not wait for the lock meanwhile.
         is_first = self.name == "starting"
-        changed = set() if is_first else {change.collection for change in snapshot.changes(self.snapshot)}
-        before = self.problem
+        changes = [] if is_first else snapshot.changes(self.snapshot)
+        changed = {change.collection for change in changes}
+        # The end of a trial brings back old values, which no write is to blame for.
+        writes = [
+            (collection, key, value.revision)
+            for collection, key, value in changes
+            if value is not None and _is_newer(value, self.snapshot.collection(collection).get(key))
+        ]
         with self._update():
             if self.name == "closed":
                 return
             if is_first or any(map(self.consumer.uses, changed)):
-                self.consumer.start_step(self.snapshot.revision, snapshot.revision)
+                self.consumer.start_step(self.snapshot.revision, snapshot.revision, writes)
             self.consumer.trials.note(snapshot.revision, snapshot._trial.id)
             self.snapshot, self.name, self.problem, self.held = snapshot, name, problem, held
             self._refusal = refusal
             if changed:
                 self.steps += 1
-        if problem is not None and (before is None or before.code != problem.code):
-            log.warning("replica of %s is not current: %s", self.tenant, problem)
+        # Before the first data, `open` raises the problem.
+        if name != "starting":
+            self.problem_log.note(problem)
 
     @contextmanager
     def _update(self) -> Iterator[None]:
         with self.lock:
             yield
-            self.lock.notify_all()
+        self._changed.notify()
         for changed, loop in self._tasks.copy().items():
             with suppress(RuntimeError):  # The loop was closed.
                 loop.call_soon_threadsafe(changed.set)
+
+
+def _rejected(candidate: Snapshot, reason: str) -> ChangewellError:
+    return ChangewellError("REJECTED", f"The program rejects revision {candidate.revision}: {reason}")
+
+
+def _is_newer(value: Value, earlier: Value | None) -> bool:
+    return earlier is None or value.revision > earlier.revision

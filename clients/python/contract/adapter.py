@@ -1,6 +1,7 @@
 """Connects the contract suite to this library: see clients/contract/README.md."""
 
 import json
+import os
 import re
 import socket
 import sys
@@ -10,21 +11,26 @@ from contextlib import suppress
 from datetime import datetime
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
-from changewell import ChangewellError, Consumer, Replica, Snapshot, Value
+from changewell import ChangewellError, Consumer, JsonText, Replica, Snapshot, Value, connect, local
 
 Call = dict[str, Any]
+
+environment_lock = threading.Lock()
 
 
 class Handle:
     """A replica with its recorded steps. Each public method is a call of the protocol."""
 
-    def open(self, call: Call) -> object:
-        consumer = call.get("consumer", {})
-        self._reject_text = call.get("rejectText")
+    def __init__(self) -> None:
         self._validated: list[int] = []
         self._steps: list[object] = []
         self._resumed = threading.Event()
+
+    def open(self, call: Call) -> object:
+        consumer = call.get("consumer", {})
+        self._reject_text = call.get("rejectText")
         self._replica = Replica(
             call["urls"],
             call["tenant"],
@@ -41,9 +47,32 @@ class Handle:
             cert_file=call.get("cert"),
             key_file=call.get("key"),
         )
-        self._seen = self._replica.open().snapshot
+        return self._follow(self._replica.open())
+
+    def connect(self, call: Call) -> object:
+        with environment_lock, patch.dict(os.environ, call["environment"]):
+            return self._follow(connect(call["tenant"], timeout=call["timeoutMs"] / 1000))
+
+    def local(self, call: Call) -> object:
+        self._reject_text = call.get("rejectText")
+        values = {
+            collection: {key: JsonText(text) for key, text in texts.items()}
+            for collection, texts in call.get("values", {}).items()
+        }
+        validate = self._validate if self._reject_text else None
+        self._local = local(call.get("file", values), collection=call.get("collection"), validate=validate)
+        return self._follow(self._local.replica)
+
+    def localSet(self, call: Call) -> None:
+        self._local.set(call["collection"], call["key"], JsonText(call["text"]))
+
+    def localDelete(self, call: Call) -> None:
+        self._local.delete(call["collection"], call["key"])
+
+    def _follow(self, replica: Replica) -> object:
+        self._replica, self._seen = replica, replica.snapshot
         threading.Thread(target=self._record, daemon=True).start()
-        return self.status(call)
+        return self.status({})
 
     def _validate(self, candidate: Snapshot) -> None:
         self._validated.append(candidate.revision)

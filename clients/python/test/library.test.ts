@@ -34,8 +34,9 @@ async function start (t: Test, code: string, args = ['app.py']) {
 
 async function startProgram (t: Test, node: TestNode, code: string, args: string[]) {
   const cwd = tempDir(t)
-  await writeFile(join(cwd, 'app.py'), code.replace('http://localhost:9000', node.url))
-  const child = spawn(python, args, { cwd, env: { ...pythonEnv, HOME: cwd }, stdio: ['pipe', 'pipe', 'inherit'] })
+  await writeFile(join(cwd, 'app.py'), code)
+  const env = { ...pythonEnv, HOME: cwd, XDG_CACHE_HOME: '', CHANGEWELL_URL: node.url }
+  const child = spawn(python, args, { cwd, env, stdio: ['pipe', 'pipe', 'inherit'] })
   const ended = once(child, 'close')
   t.teardown(async () => {
     child.kill()
@@ -111,9 +112,9 @@ test('each worker of gunicorn --preload follows changes, and is a consumer until
 /** Forks a worker for each line of its input. Each process prints its role and each value, and ends with the parent. */
 const forkingProgram = `
 import os, sys, threading
-from changewell import Consumer, Replica
+from changewell import Consumer, connect
 
-acme = Replica("http://localhost:9000", "acme", consumer=Consumer("café", sys.argv[1])).open()
+acme = connect("acme", consumer=Consumer("café", sys.argv[1]))
 parent_end, parent_life = os.pipe()
 
 def follow(role):
