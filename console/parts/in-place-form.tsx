@@ -35,7 +35,7 @@ interface Props extends InPlaceEdit {
   children: ComponentChildren
 }
 
-/** Saves a small change of a value, without the full editor. The focus then returns to the control that has opened it. */
+/** Saves a small change without the full editor. The focus then returns to the control that has opened it. */
 export function InPlaceForm (props: Props) {
   const { tenant, collection, name, replaced, json, fault, onClose } = props
   const place = { tenant, collection }
@@ -45,7 +45,8 @@ export function InPlaceForm (props: Props) {
   const form = useRef<HTMLFormElement>(null)
   useLayoutEffect(() => () => {
     // The user may have moved on to another control, which opens the next form.
-    if (document.activeElement?.contains(form.current) || form.current?.contains(document.activeElement)) opener?.focus({ preventScroll: true })
+    const focused = document.activeElement
+    if (focused?.contains(form.current) || form.current?.contains(focused)) opener?.focus({ preventScroll: true })
   }, [])
 
   const { onSubmit, isBusy, error, planner } = useSubmit(async (submission) => {

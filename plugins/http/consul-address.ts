@@ -1,7 +1,7 @@
-/* Clients of Consul append /v1/kv/KEY to an address. They read status 404 as "no keys", even if the address is wrong. */
+/* Clients of Consul append /v1/kv/KEY to an address. They read 404 as "no keys", even if the address is wrong. */
 import { Problem } from '../../model/problem.ts'
 
-/** Removes the extra slashes before `v1` and after it. Consul redirects, but many clients then lose the body of a write. */
+/** Removes the extra slashes around `v1`. Consul redirects, but many clients then lose the body of a write. */
 export function withoutExtraSlashes (url: string): string {
   return url.startsWith('//') || url.startsWith('/v1//') ? url.replace(/^\/+v1\/+/, '/v1/') : url
 }

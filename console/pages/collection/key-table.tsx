@@ -41,9 +41,8 @@ export function KeyTable ({ tenant, collection, prefix }: Place & { prefix: stri
       await refresh(key)
       setOpen((last) => last?.key === key ? written && { key, written } : last)
     }
-    const editing = {
-      ...place, name: key, replaced: value, onConflict: () => refresh(key), onWritten: finish, onClose: () => setOpen(undefined),
-    }
+    const onClose = (): void => setOpen(undefined)
+    const editing = { ...place, name: key, replaced: value, onConflict: () => refresh(key), onWritten: finish, onClose }
     return (
       <Fragment key={key}>
         {value !== null && <KeyRow {...place} value={value} onEdit={edit} />}

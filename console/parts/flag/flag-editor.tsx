@@ -6,7 +6,7 @@ import { sourceOf } from '../source.tsx'
 import { excerptOf } from '../text/text-value.ts'
 import { changeFlag, flagOf, type Flag, type FlagMember } from './flag.ts'
 
-/** Confirms the switch of a flag, or chooses its default variant. After a conflict, the choice applies to the new flag. */
+/** Switches a flag, or chooses its default variant. After a conflict, the choice applies to the new flag. */
 export function FlagEditor ({ member, ...edit }: InPlaceEdit & { member: FlagMember }) {
   const { name, tenant, replaced } = edit
   const flag = flagOf(replaced?.data ?? '')
@@ -38,7 +38,13 @@ export function FlagEditor ({ member, ...edit }: InPlaceEdit & { member: FlagMem
   )
 }
 
-function VariantChoice ({ flag, chosen, onChange }: { flag: Flag, chosen: string | null, onChange: (name: string | null) => void }) {
+interface ChoiceProps {
+  flag: Flag
+  chosen: string | null
+  onChange: (name: string | null) => void
+}
+
+function VariantChoice ({ flag, chosen, onChange }: ChoiceProps) {
   const names = [...flag.variants.keys(), null]
   const [focused] = useState(names.includes(chosen) ? chosen : names[0])
   return (
