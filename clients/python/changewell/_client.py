@@ -135,10 +135,13 @@ class Client:
         """End an open report, which may be waiting for a node that is frozen."""
         _shut_down(self._reporting)
 
+    def become_own_consumer(self) -> None:
+        """Until this call, nodes count the streams of a forked child as those of its parent."""
+        self._consumer_id = secrets.token_hex(16)
+
     def reset_after_fork(self) -> None:
         """Drop the inherited connections. A shutdown would also end them for the parent."""
         self.connecting = RLock()
-        self._consumer_id = secrets.token_hex(16)
         self._kept = {}
         self._reporting = set()
         while self._sockets:

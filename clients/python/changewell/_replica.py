@@ -155,7 +155,8 @@ class Replica:
             log.warning("%s", host_problem)
         file_problem = None if self._file is None else self._file.load()
         first_name = state.name
-        self._connect(is_reporting=not is_uwsgi_master())
+        is_reporting = self._is_consumer and not is_uwsgi_master()
+        self._connect(has_trials=is_reporting, is_reporting=is_reporting)
 
         def is_refused() -> bool:
             return state.problem is not None and (state.held is not None or is_denial(state.problem))
@@ -180,14 +181,13 @@ class Replica:
         message = f"The replica of tenant {state.tenant!r} did not open in time: {problem}"
         raise ChangewellError(problem.code, f"{message}. {file_problem}" if file_problem else message)
 
-    def _connect(self, *, is_reporting: bool) -> None:
+    def _connect(self, *, has_trials: bool, is_reporting: bool) -> None:
         """A process must not report if its usual end looks like a crash, because that aborts rollouts."""
         announcement = self._state.consumer.announcement(self._client.first_consumer_id)
-        follower = Follower(
-            self._client, self._target, self._state, announcement if self._is_consumer else None
+        start_thread(
+            Follower(self._client, self._target, self._state, announcement if has_trials else None).run
         )
-        start_thread(follower.run)
-        if self._is_consumer and is_reporting:
+        if is_reporting:
             self._reporter_ended = start_thread(Reporter(self._client, self._state).run)
 
     @property
@@ -369,7 +369,11 @@ class Replica:
     def _resume_in_child(self) -> None:
         self._is_used.wait(_FORK_QUIET_SECONDS)
         if not self._state.left.is_set():
-            self._connect(is_reporting=not is_pool_worker())
+            if not is_pool_worker():
+                self._client.become_own_consumer()
+            self._connect(
+                has_trials=self._is_consumer, is_reporting=self._is_consumer and not is_pool_worker()
+            )
             if self._file is not None:
                 self._file.keep_saving()
 
