@@ -1,7 +1,7 @@
 /* Entry point of `npm run test:prepare`. Downloads and builds what tests need, unless it is already in `.cache`. */
 import { languages } from '../../clients/contract/languages.ts'
 import { consulPrograms, goFlagd, goLibraries } from './go.ts'
-import { mavenRepository, micronautJars, nimbusJars, springConsulJars } from './maven.ts'
+import { mavenRepository, micronautJars, nimbusJars, springBootJars, springConsulJars } from './maven.ts'
 import { commonJsTools, nodeFlagd, nodeFrameworks } from './npm.ts'
 import type { Preparation } from './preparation.ts'
 import { pythonFlagd } from './python.ts'
@@ -10,7 +10,7 @@ import { previousBuild, version1Build, version2Build } from './releases.ts'
 /** The lists run in parallel. Each tool has one list, because Maven does not lock its cache. */
 const ecosystem = [
   [version2Build, version1Build, nodeFrameworks, nodeFlagd, commonJsTools, pythonFlagd],
-  [nimbusJars, springConsulJars, micronautJars, mavenRepository],
+  [nimbusJars, springConsulJars, micronautJars, mavenRepository, ...Object.values(springBootJars)],
   [goLibraries, consulPrograms, goFlagd],
 ]
 

@@ -1,7 +1,7 @@
 import { cp, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { buildApplication, shopPom } from '../../clients/spring/test/build.ts'
-import { codeOf } from '../docs/code.ts'
+import { buildApplication, page, shopPom } from '../../clients/spring/test/build.ts'
+import { blocksOf, codeOf } from '../docs/code.ts'
 import { dependency, dependencyPlugin, maven, nimbus, pomOf, springBootParent } from '../support/maven.ts'
 import { project } from '../support/project.ts'
 import { Preparation } from './preparation.ts'
@@ -9,6 +9,19 @@ import { Preparation } from './preparation.ts'
 export const nimbusJars = jars('java-nimbus', '', nimbus)
 
 export const springConsulJars = jars('java-spring-consul', springBootParent, await codeOf('docs/operating/consul-api.md', 'xml'))
+
+const springBootTests = [
+  dependency('dependency', 'org.springframework.boot', 'spring-boot-starter-validation', ''),
+  dependency('dependency', 'org.springframework.boot', 'spring-boot-starter-test', ''),
+  dependency('dependency', 'org.junit.platform', 'junit-platform-launcher', ''),
+].join('')
+const springCloud = dependency('dependency', 'org.springframework.cloud', 'spring-cloud-context', '<version>5.1.0</version>')
+
+/** By major version. */
+export const springBootJars = {
+  3: jars('java-spring-boot-3', springBootParent.replace('4.2.0', '3.5.16'), springBootTests + (await blocksOf(page, 'xml'))[1]),
+  4: jars('java-spring-boot-4', springBootParent, springBootTests + springCloud),
+}
 
 const micronautParent = dependency('parent', 'io.micronaut.platform', 'micronaut-parent', '<version>4.10.8</version>')
 const micronautProcessor = dependency('dependency', 'io.micronaut', 'micronaut-inject-java', '')

@@ -47,7 +47,10 @@ public class Main {
 
     /** Like a class of a library, it has no annotations. */
     static class Mail {
-        public void setRegion(Region region) {}
+        private Region region;
+
+        public Region getRegion() { return region; }
+        public void setRegion(Region region) { this.region = region; }
     }
 
     @Bean

@@ -84,6 +84,7 @@ t.test('a Spring Boot application', { skip: without('mvn') || mavenRepository.mi
       ['shop.currencies', [placeholder('pool.maxSize')], /^Spring would evaluate .* in the key "shop.currencies"/],
       ['mail.region', placeholder('missing:e'), /^Cannot bind mail.region$/],
       ['spring', { config: { import: 'file:missing.yaml' } }, /^The key "spring" would change the import/],
+      ['spring.configé.import', 'file:missing.yaml', /would change the import/],
       ['changewell.rings', 'canary=5', /^The key "changewell.rings" would change the import/],
     ]
     for (const [key, value, reason] of cases) {
@@ -115,13 +116,13 @@ t.test('a Spring Boot application', { skip: without('mvn') || mavenRepository.mi
     const revision = await site.write({ 'server.port': 8081, nightMode: true, unread: 1 })
     t.ok((await site.settled(await site.write({ 'checkout.timeout': 'soon' }))).revision < revision)
     await site.write({ 'checkout.timeout': '6s' })
-    await shop.waitForOutput(/Restart the application to use the new values of \[nightMode, server.port]/)
+    await shop.waitForOutput(/Not in effect: nightMode, server.port \(needs a restart\)/)
     t.equal(await write({ 'server.port': undefined, nightMode: undefined }), 'current')
   })
 
   await t.test('does not confirm a value that needs a restart', async (t) => {
     const revision = await site.write({ 'pool.maxSize': 20 })
-    await shop.waitForOutput(/Restart the application to use the new values of \[pool.maxSize]/)
+    await shop.waitForOutput(/Not in effect: pool.maxSize \(needs a restart\)/)
     const laterReport = await site.settled(await site.write({ 'checkout.timeout': 'soon' }))
     t.ok(laterReport.revision < revision)
   })

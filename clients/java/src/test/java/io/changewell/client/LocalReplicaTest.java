@@ -36,7 +36,8 @@ class LocalReplicaTest {
 
     @Test
     void namesAValueThatIsNotJson() {
-        String message = assertThrows(IllegalArgumentException.class, () -> local.set("web", "mode", "fast")).getMessage();
+        Throwable error = assertThrows(IllegalArgumentException.class, () -> local.set("web", "mode", "fast"));
+        String message = error.getMessage();
         assertTrue(message.startsWith("Cannot use the value of web/mode."), message);
     }
 }

@@ -1,18 +1,17 @@
 package io.changewell.spring;
 
+import java.util.HashSet;
+import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.springframework.beans.BeanUtils;
 import org.springframework.beans.factory.annotation.QualifierAnnotationAutowireCandidateResolver;
 import org.springframework.beans.factory.config.DependencyDescriptor;
 import org.springframework.beans.factory.support.DefaultListableBeanFactory;
-import org.springframework.beans.factory.support.RootBeanDefinition;
 import org.springframework.boot.context.properties.ConfigurationPropertiesBindingPostProcessor;
 import org.springframework.boot.context.properties.ConstructorBound;
-import org.springframework.boot.context.properties.bind.Bindable;
-import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.context.properties.source.ConfigurationPropertySources;
-import org.springframework.boot.logging.LogLevel;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.support.GenericApplicationContext;
 import org.springframework.core.env.AbstractEnvironment;
@@ -28,15 +27,16 @@ final class DryRun implements AutoCloseable {
     private final ConfigurableEnvironment environment = new AbstractEnvironment() {};
     private final DefaultListableBeanFactory beans;
     private final GenericApplicationContext context;
-    private final ObservedSource observed;
+    private final Map<ConfigurationPropertyName, Map<String, Object>> groups;
+    private final Set<String> requested = new HashSet<>();
 
     DryRun(ConfigurableApplicationContext application, State state) {
+        groups = Names.byRoot(state.source().getSource());
         MutablePropertySources sources = environment.getPropertySources();
         for (PropertySource<?> source : application.getEnvironment().getPropertySources()) {
             if (!ConfigurationPropertySources.isAttachedConfigurationPropertySource(source)) sources.addLast(source);
         }
-        observed = new ObservedSource(state);
-        sources.replace(observed.getName(), observed);
+        sources.replace(state.source().getName(), new ObservedSource(state, requested::add));
         ConfigurationPropertySources.attach(environment);
 
         // A parent context would also get the events of this one.
@@ -52,29 +52,40 @@ final class DryRun implements AutoCloseable {
 
     /** Throws if the binding fails. Returns the properties that it has read. */
     Set<ConfigurationPropertyName> run(Binding binding) {
-        observed.startRecording();
+        requested.clear();
         binding.action().accept(this);
-        return observed.stopRecording();
+        return requested.stream().map(Names::of).collect(Collectors.toSet());
+    }
+
+    /** Returns the properties and lists that the last binding has asked for in a form that the state does not have. */
+    Set<String> missed() {
+        Set<String> missed = new HashSet<>();
+        for (String name : requested) {
+            Map<String, Object> values = groups.get(Names.of(name));
+            if (values == null || values.keySet().stream().anyMatch(requested::contains)) continue;
+            missed.add(Names.rootOf(values.keySet().iterator().next()));
+        }
+        return missed;
     }
 
     void bindConstructor(String name, Class<?> type) {
         ConstructorBound.from(beans, name, type);
     }
 
-    void bindSetters(String name, Class<?> type, RootBeanDefinition definition) {
+    Object bindSetters(Binding.Bean bean) {
         var binder = beans.getBean(ConfigurationPropertiesBindingPostProcessor.class);
         // The annotations can be on the factory method of the definition.
-        beans.registerBeanDefinition(name, definition.cloneBeanDefinition());
+        beans.registerBeanDefinition(bean.name(), bean.definition().cloneBeanDefinition());
         try {
-            binder.postProcessBeforeInitialization(BeanUtils.instantiateClass(type), name);
+            return binder.postProcessBeforeInitialization(BeanUtils.instantiateClass(bean.type()), bean.name());
         } finally {
-            beans.removeBeanDefinition(name);
+            beans.removeBeanDefinition(bean.name());
         }
     }
 
     /** An unknown level passes a refresh, but would prevent the next start. */
     void bindLogLevels() {
-        Binder.get(environment).bind("logging.level", Bindable.mapOf(String.class, LogLevel.class));
+        LogLevels.of(environment);
     }
 
     void resolve(DependencyDescriptor point) {

@@ -39,11 +39,14 @@ final class Importer implements ConfigDataLocationResolver<Location>, ConfigData
 
     @Override
     public ConfigData load(ConfigDataLoaderContext context, Location location) {
-        Lifecycle lifecycle = context.getBootstrapContext().getOrElseThrow(Lifecycle.class,
-            () -> new IllegalStateException("The import of " + location + " needs a SpringApplication."));
+        Bootstrap bootstrap = Bootstrap.of(context);
+        Lifecycle lifecycle = bootstrap.find(Lifecycle.class);
+        if (lifecycle == null && location.isOff()) return ConfigData.EMPTY;
+        if (lifecycle == null) {
+            throw new IllegalStateException("The import of " + location + " needs a SpringApplication.");
+        }
         // `/actuator/refresh` repeats all imports. It keeps the existing source, which is up to date.
         if (lifecycle.hasImported) return ConfigData.EMPTY;
-        Decrypter decrypter = context.getBootstrapContext().getOrElse(Decrypter.class, null);
-        return new ConfigData(List.of(lifecycle.subscribe(location, decrypter, log)));
+        return new ConfigData(List.of(lifecycle.subscribe(location, bootstrap.find(Decrypter.class), log)));
     }
 }

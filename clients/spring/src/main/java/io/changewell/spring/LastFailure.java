@@ -5,11 +5,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import org.apache.commons.logging.LogFactory;
 
-/** Remembers the last state with which the application has failed, so that the next start can avoid it. */
+/**
+ * Remembers the last state with which the application has failed, so that the next start can avoid it.
+ *
+ * @param file null to remember nothing
+ */
 record LastFailure(Path file) {
     boolean is(State state) {
         try {
-            return Files.readString(file).equals(state.digest());
+            return file != null && Files.readString(file).equals(state.digest());
         } catch (IOException missing) {
             return false;
         }
@@ -24,6 +28,7 @@ record LastFailure(Path file) {
     }
 
     private void write(String text) {
+        if (file == null) return;
         try {
             Files.createDirectories(file.getParent());
             Files.writeString(file, text);

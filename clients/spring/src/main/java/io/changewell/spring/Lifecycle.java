@@ -1,21 +1,30 @@
 package io.changewell.spring;
 
 import io.changewell.client.Decrypter;
-import java.time.Duration;
 import org.apache.commons.logging.Log;
-import org.springframework.boot.SpringApplicationRunListener;
-import org.springframework.boot.bootstrap.ConfigurableBootstrapContext;
+import org.springframework.boot.availability.AvailabilityChangeEvent;
+import org.springframework.boot.availability.LivenessState;
+import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
+import org.springframework.boot.context.event.ApplicationFailedEvent;
+import org.springframework.boot.context.event.ApplicationPreparedEvent;
+import org.springframework.boot.context.event.ApplicationStartingEvent;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.context.ApplicationEvent;
+import org.springframework.context.ApplicationListener;
 import org.springframework.context.ConfigurableApplicationContext;
-import org.springframework.context.event.ContextClosedEvent;
-import org.springframework.core.env.ConfigurableEnvironment;
 
-/** Tells the subscription of one application whether the start has succeeded, and when the application ends. */
-final class Lifecycle implements SpringApplicationRunListener {
+/**
+ * Tells the subscription of one application whether the start has succeeded, and when the application ends. A
+ * {@code SpringApplicationRunListener} could not work with both Spring Boot 3 and 4.
+ */
+final class Lifecycle implements ApplicationListener<ApplicationEvent> {
+    private Object application;
+    private ConfigurableApplicationContext context;
     /** Null without an import. */
     private Subscription subscription;
     /** True after Spring has processed the imports of the start. */
     volatile boolean hasImported;
+    private boolean hasStarted;
 
     /** Returns the properties to start with. */
     ObservedSource subscribe(Location location, Decrypter decrypter, Log earlyLog) {
@@ -30,28 +39,30 @@ final class Lifecycle implements SpringApplicationRunListener {
     }
 
     @Override
-    public void starting(ConfigurableBootstrapContext bootstrap) {
-        bootstrap.register(Lifecycle.class, context -> this);
-    }
-
-    @Override
-    public void environmentPrepared(ConfigurableBootstrapContext bootstrap, ConfigurableEnvironment environment) {
-        hasImported = true;
-        if (subscription != null) subscription.location.checkSettings(Binder.get(environment));
-    }
-
-    @Override
-    public void started(ConfigurableApplicationContext context, Duration timeTaken) {
+    public void onApplicationEvent(ApplicationEvent event) {
+        if (event instanceof ApplicationStartingEvent) starting(event);
+        // A context also gets the events of its children.
+        if (event.getSource() != application && event.getSource() != context) return;
+        if (event instanceof ApplicationEnvironmentPreparedEvent) hasImported = true;
         if (subscription == null) return;
-        context.addApplicationListener(event -> {
-            // A context also gets the events of its children.
-            if (event instanceof ContextClosedEvent && event.getSource() == context) subscription.close();
-        });
-        subscription.started(context);
+        if (event instanceof ApplicationEnvironmentPreparedEvent prepared) {
+            subscription.location.checkSettings(Binder.get(prepared.getEnvironment()));
+        } else if (event instanceof ApplicationPreparedEvent prepared) context = prepared.getApplicationContext();
+        else if (event instanceof ApplicationFailedEvent failed) subscription.failed(failed.getException());
+        // This event follows when all listeners have accepted the start.
+        else if (event instanceof AvailabilityChangeEvent<?> change && change.getState() == LivenessState.CORRECT) {
+            if (hasStarted) return;
+            hasStarted = true;
+            subscription.started(context);
+        }
     }
 
-    @Override
-    public void failed(ConfigurableApplicationContext context, Throwable error) {
-        if (subscription != null) subscription.failed(error);
+    /** An application can run again. */
+    private void starting(ApplicationEvent event) {
+        application = event.getSource();
+        subscription = null;
+        hasImported = false;
+        hasStarted = false;
+        Bootstrap.of(event).register(Lifecycle.class, this);
     }
 }

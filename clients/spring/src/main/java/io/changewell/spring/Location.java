@@ -1,13 +1,19 @@
 package io.changewell.spring;
 
+import io.changewell.client.LocalReplica;
 import io.changewell.client.ReplicaBuilder;
+import java.io.FileNotFoundException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.Objects;
+import java.time.Duration;
+import java.util.Map;
 import java.util.UUID;
 import org.springframework.boot.context.config.ConfigDataLocation;
 import org.springframework.boot.context.config.ConfigDataResource;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.util.ResourceUtils;
+import org.springframework.util.StringUtils;
 
 /** The collection that {@code spring.config.import} names, and how to read it. */
 final class Location extends ConfigDataResource {
@@ -34,19 +40,46 @@ final class Location extends ConfigDataResource {
     }
 
     ReplicaBuilder builder() {
-        return settings.builder(application).tenant(tenant).inherit().consumerCollections(collection).folder(folder());
+        return settings.builder(application, tenant).consumerCollections(collection).folder(folder());
+    }
+
+    boolean isOff() {
+        return !settings.enabled();
+    }
+
+    /** Returns true if the application uses no cluster. */
+    boolean isLocal() {
+        return isOff() || StringUtils.hasText(settings.file());
+    }
+
+    Map<String, Map<String, String>> localValues() {
+        if (isOff()) return Map.of(collection, Map.of());
+        try {
+            return LocalReplica.read(ResourceUtils.getFile(settings.file()).toPath(), collection);
+        } catch (FileNotFoundException error) {
+            throw new IllegalArgumentException("Cannot find " + settings.file() + ". Correct changewell.file.", error);
+        }
+    }
+
+    Duration waitForCurrent() {
+        return settings.waitForCurrent();
     }
 
     boolean allowsExpressions(String key) {
         return settings.allowExpressions().contains(key);
     }
 
+    boolean allowsOverride(String property) {
+        ConfigurationPropertyName name = Names.of(property);
+        return settings.allowOverrides().stream().map(Names::of)
+            .anyMatch(allowed -> allowed.equals(name) || allowed.isAncestorOf(name));
+    }
+
     /** Spring loads the files of profiles after the imports of the main file, which could then read the wrong data. */
     void checkSettings(Binder complete) {
-        Settings last = complete.bindOrCreate("changewell", Settings.class);
-        if (last.url().equals(settings.url()) && Objects.equals(last.rings(), settings.rings())) return;
-        throw new IllegalStateException("Spring has read changewell.url or changewell.rings after the import of " + this
-            + ". Set them in the file that has spring.config.import, or in the environment.");
+        if (complete.bindOrCreate("changewell", Settings.class).origin().equals(settings.origin())) return;
+        throw new IllegalStateException("Spring has read changewell.url, rings, enabled or file after the import of "
+            + this + ". Set them in the file that has spring.config.import, or in the environment.");
     }
 
     /** Applications accept different states, and clusters can have tenants with the same name. */

@@ -1,14 +1,43 @@
 package io.changewell.spring;
 
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 
 /** Compares the names of properties as Spring Boot does: {@code pool.maxSize} equals {@code pool.max-size}. */
 final class Names {
+    private static final Pattern INDEX = Pattern.compile("\\[\\d+].*", Pattern.DOTALL);
+    private static final Pattern LETTER_OUTSIDE_ASCII = Pattern.compile("[\\p{L}&&\\P{ASCII}]");
+
     private Names() {}
 
     static ConfigurationPropertyName of(String property) {
-        return ConfigurationPropertyName.adapt(property, '.');
+        // Spring would drop these letters, and so make different names equal.
+        String ascii = LETTER_OUTSIDE_ASCII.matcher(property).replaceAll(found -> "u" + found.group().codePointAt(0));
+        return ConfigurationPropertyName.adapt(ascii, '.');
+    }
+
+    /** Returns the name of the outermost list that contains a property, or else the property itself. */
+    static String rootOf(String property) {
+        return INDEX.matcher(property).replaceFirst("");
+    }
+
+    static boolean isItem(String property) {
+        return INDEX.matcher(property).find();
+    }
+
+    /** Returns true for a single value, and for the first item of a list. */
+    static boolean startsValue(String property) {
+        return !isItem(property) || property.startsWith("[0]", rootOf(property).length());
+    }
+
+    static Map<ConfigurationPropertyName, Map<String, Object>> byRoot(Map<String, Object> properties) {
+        Map<ConfigurationPropertyName, Map<String, Object>> groups = new LinkedHashMap<>();
+        properties.forEach((name, value) ->
+            groups.computeIfAbsent(of(rootOf(name)), root -> new LinkedHashMap<>()).put(name, value));
+        return groups;
     }
 
     /** Spring reads these properties before the import. In a stored state, they could prevent each later start. */
@@ -22,6 +51,7 @@ final class Names {
     }
 
     private static boolean isBelow(String property, String... prefixes) {
-        return Stream.of(prefixes).anyMatch(prefix -> of(prefix).isAncestorOf(of(property)));
+        ConfigurationPropertyName name = ConfigurationPropertyName.adapt(property, '.');
+        return Stream.of(prefixes).anyMatch(prefix -> ConfigurationPropertyName.of(prefix).isAncestorOf(name));
     }
 }

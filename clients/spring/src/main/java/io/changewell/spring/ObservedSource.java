@@ -1,33 +1,20 @@
 package io.changewell.spring;
 
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.stream.Collectors;
-import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import java.util.function.Consumer;
 import org.springframework.core.env.MapPropertySource;
 
-/** The properties of a state. Records which names are requested, including those without a value. */
+/** The properties of a state. Tells an observer which names are requested, including those without a value. */
 final class ObservedSource extends MapPropertySource {
-    private final Set<String> requested = ConcurrentHashMap.newKeySet();
-    private volatile boolean isRecording;
+    private final Consumer<String> observer;
 
-    ObservedSource(State state) {
+    ObservedSource(State state, Consumer<String> observer) {
         super(state.source().getName(), state.source().getSource());
+        this.observer = observer;
     }
 
     @Override
     public Object getProperty(String property) {
-        if (isRecording) requested.add(property);
+        observer.accept(property);
         return super.getProperty(property);
-    }
-
-    void startRecording() {
-        requested.clear();
-        isRecording = true;
-    }
-
-    Set<ConfigurationPropertyName> stopRecording() {
-        isRecording = false;
-        return requested.stream().map(Names::of).collect(Collectors.toSet());
     }
 }

@@ -1,56 +1,117 @@
 package io.changewell.spring;
 
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.config.BeanDefinition;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
 import org.springframework.boot.logging.LogLevel;
-import org.springframework.boot.logging.LoggingSystem;
 import org.springframework.cloud.context.environment.EnvironmentChangeEvent;
 import org.springframework.cloud.context.scope.refresh.RefreshScope;
 import org.springframework.context.ConfigurableApplicationContext;
 
-/** Brings new states into a running application. Calls must not overlap. */
+/** Brings new states into a running application, and finds the values that it does not use. Calls must not overlap. */
 final class Refresher {
     private static final Log LOG = LogFactory.getLog(Refresher.class);
-    private static final String LEVEL_PREFIX = "logging.level.";
 
     private final ConfigurableApplicationContext context;
+    private final Location location;
     private final State first;
     private State current;
-    /** Null until the first change, so that the search does not delay the start. */
-    private List<Binding> bindings;
-    /** The properties that the application has read at its start. The first change removes those that refresh. */
+    private final List<Binding> bindings = new ArrayList<>();
+    /** The properties that the application has read at its start, and does not read again. */
     private final Set<ConfigurationPropertyName> fixedAtStart;
-    private boolean needsRestart;
+    private Reads reads = new Reads();
+    /** Deleted properties whose values a bean still has. */
+    private final Set<String> kept = new HashSet<>();
+    private volatile Outcome outcome = Outcome.NONE;
 
-    Refresher(ConfigurableApplicationContext context, State first, Set<ConfigurationPropertyName> readAtStart) {
-        this.context = context;
-        this.first = first;
-        current = first;
-        fixedAtStart = new HashSet<>(readAtStart);
+    /** What the bindings do with the properties of one state. */
+    private static final class Reads {
+        final Set<ConfigurationPropertyName> fixed = new HashSet<>();
+        final Set<ConfigurationPropertyName> refreshed = new HashSet<>();
+        final Set<String> missed = new HashSet<>();
+
+        void add(DryRun dryRun, Binding binding) {
+            (binding.isFixed() ? fixed : refreshed).addAll(dryRun.run(binding));
+            missed.addAll(dryRun.missed());
+        }
     }
 
-    /** Returns false if a bean gets its new value only at a restart. After an exception, the earlier state remains. */
-    boolean apply(State next) {
-        if (next.differences(current).isEmpty()) return !needsRestart;
-        // The thread of the replica may not see the classes of the application.
-        Thread.currentThread().setContextClassLoader(context.getClassLoader());
-        Set<String> unused = next.differences(first);
-        Set<ConfigurationPropertyName> fixed = check(next);
-        if (canRefresh()) {
-            unused.removeIf(name -> !fixed.contains(Names.of(name)) && !Names.configuresFramework(name));
-            refreshOrRestore(next);
+    Refresher(ConfigurableApplicationContext context, Location location, State first, StartReads readAtStart) {
+        this.context = context;
+        this.location = location;
+        this.first = first;
+        current = first;
+        try (DryRun dryRun = new DryRun(context, first)) {
+            for (Binding binding : Binding.allOf(context.getBeanFactory())) {
+                try {
+                    reads.add(dryRun, binding);
+                    bindings.add(binding);
+                } catch (RuntimeException error) {
+                    // The application runs with this state, so the bean is unused or cannot be copied.
+                    LOG.debug("Skipping a bean in the checks of new values", error);
+                }
+            }
+        }
+        fixedAtStart = readAtStart.fixed(reads.refreshed);
+        fixedAtStart.addAll(reads.fixed);
+        updateOutcome(Set.of());
+    }
+
+    /** Returns the result for the last accepted state. Any thread can call this method. */
+    Outcome outcome() {
+        return outcome;
+    }
+
+    /** After an exception, the earlier state remains. */
+    void apply(State next) {
+        Set<String> changed = next.differences(current);
+        if (!changed.isEmpty()) {
+            // The thread of the replica may not see the classes of the application.
+            Thread.currentThread().setContextClassLoader(context.getClassLoader());
+            Reads nextReads = check(next);
+            if (canRefresh()) refreshOrRestore(next, changed);
+            reads = nextReads;
+            LOG.info("Applied revision " + next.revision() + " of " + location);
         }
         current = next;
-        needsRestart = !unused.isEmpty();
-        if (needsRestart) LOG.warn("Restart the application to use the new values of " + unused);
-        else LOG.info("Applied revision " + next.revision() + " of " + next.source().getName());
-        return !needsRestart;
+        updateOutcome(changed);
+    }
+
+    private void updateOutcome(Set<String> changed) {
+        Outcome next = outcome.next(current.revision(), findProblems(), changed);
+        if (!next.problems().isEmpty() && !next.problems().equals(outcome.problems())) LOG.warn(next.describe());
+        outcome = next;
+    }
+
+    private Map<String, String> findProblems() {
+        Overrides overrides = new Overrides(context.getEnvironment(), current);
+        Set<String> old = current.differences(first);
+        if (canRefresh()) old.removeIf(name -> !isFixed(name));
+        old.addAll(kept);
+        old.removeIf(overrides::has);
+        Map<String, String> problems = new HashMap<>();
+        for (String name : old) problems.put(Names.rootOf(name), "needs a restart");
+        for (String name : reads.missed) {
+            problems.put(name, "a bean expects one value instead of a list, or another spelling of the name");
+        }
+        current.hiding().forEach((name, key) -> problems.put(name, "hidden by the key " + key + "; delete one"));
+        overrides.hidden().forEach((name, source) -> {
+            if (location.allowsOverride(name)) return;
+            problems.put(name, "hidden by " + source + "; remove it there, or add it to changewell.allow-overrides");
+        });
+        return problems;
+    }
+
+    private boolean isFixed(String property) {
+        ConfigurationPropertyName name = Names.of(property);
+        return fixedAtStart.contains(name) || reads.fixed.contains(name) || Names.configuresFramework(property);
     }
 
     /** Returns false with {@code spring.cloud.refresh.enabled=false}. */
@@ -58,40 +119,16 @@ final class Refresher {
         return context.getBeanNamesForType(RefreshScope.class).length > 0;
     }
 
-    /** Throws if the state does not bind. Returns the properties that a bean reads only at the start. */
-    private Set<ConfigurationPropertyName> check(State state) {
-        if (bindings == null) bindings = findBindings();
-        Set<ConfigurationPropertyName> fixed = new HashSet<>(fixedAtStart);
+    /** Throws if the state does not bind. */
+    private Reads check(State state) {
+        Reads found = new Reads();
         try (DryRun dryRun = new DryRun(context, state)) {
-            for (Binding binding : bindings) {
-                Set<ConfigurationPropertyName> read = dryRun.run(binding);
-                if (binding.isFixed()) fixed.addAll(read);
-            }
+            for (Binding binding : bindings) found.add(dryRun, binding);
         }
-        return fixed;
-    }
-
-    private List<Binding> findBindings() {
-        List<Binding> found = new ArrayList<>();
-        Set<ConfigurationPropertyName> fixed = new HashSet<>();
-        try (DryRun dryRun = new DryRun(context, first)) {
-            for (Binding binding : Binding.allOf(context.getBeanFactory())) {
-                try {
-                    if (binding.isFixed()) fixed.addAll(dryRun.run(binding));
-                    else fixedAtStart.removeAll(dryRun.run(binding));
-                    found.add(binding);
-                } catch (RuntimeException error) {
-                    // The application runs with this state, so the bean is unused or cannot be copied.
-                    LOG.debug("Skipping a bean in the checks of new values", error);
-                }
-            }
-        }
-        fixedAtStart.addAll(fixed);
         return found;
     }
 
-    private void refreshOrRestore(State next) {
-        Set<String> changed = next.differences(current);
+    private void refreshOrRestore(State next, Set<String> changed) {
         try {
             refresh(next, changed);
         } catch (RuntimeException error) {
@@ -101,9 +138,14 @@ final class Refresher {
     }
 
     private void refresh(State state, Set<String> changed) {
+        Map<String, LogLevel> levels = LogLevels.of(context.getEnvironment());
         context.getEnvironment().getPropertySources().replace(state.source().getName(), state.source());
-        changed.forEach(this::resetDeletedLevel);
-        context.publishEvent(new EnvironmentChangeEvent(context, changed));
+        try {
+            repair(state, changed);
+            context.publishEvent(new EnvironmentChangeEvent(context, changed));
+        } finally {
+            LogLevels.update(context, levels);
+        }
         context.getBean(RefreshScope.class).refreshAll();
         // Otherwise, a bean would fail at its next use, after the confirmation.
         for (String name : context.getBeanDefinitionNames()) {
@@ -112,12 +154,10 @@ final class Refresher {
         }
     }
 
-    /** Spring Cloud only sets levels, so an undo would leave a logger at {@code debug}. */
-    private void resetDeletedLevel(String property) {
-        if (!property.startsWith(LEVEL_PREFIX) || context.getEnvironment().containsProperty(property)) return;
-        String logger = property.substring(LEVEL_PREFIX.length());
-        LoggingSystem logging = context.getBean(LoggingSystem.class);
-        if (logger.equalsIgnoreCase(LoggingSystem.ROOT_LOGGER_NAME)) logging.setLogLevel(null, LogLevel.INFO);
-        else logging.setLogLevel(logger, null);
+    private void repair(State state, Set<String> changed) {
+        kept.removeAll(changed);
+        List<String> deleted = changed.stream().filter(name -> !state.source().containsProperty(name)).toList();
+        Rebinding rebinding = new Rebinding(context, state, deleted);
+        for (Binding binding : bindings) if (binding.repair() != null) kept.addAll(binding.repair().run(rebinding));
     }
 }

@@ -7,16 +7,23 @@ import io.changewell.client.ReplicaBuilder;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /** The properties with the prefix {@code changewell}. Those without a default can be null. */
 record Settings(
-        @DefaultValue("http://localhost:9000") List<String> url, String token, String tokenFile,
-        String ca, String cert, String key, String rings, String instance, String cache,
-        @DefaultValue("3s") Duration waitForCurrent, @DefaultValue List<String> allowExpressions) {
+        @DefaultValue("true") boolean enabled, String file, @DefaultValue("http://localhost:9000") List<String> url,
+        String token, String tokenFile, String user, String ca, String cert, String key,
+        String callCa, String callCert, String callKey, String rings, String instance, String cache,
+        @DefaultValue("3s") Duration waitForCurrent, @DefaultValue List<String> allowExpressions,
+        @DefaultValue List<String> allowOverrides) {
 
-    ReplicaBuilder builder(String application) {
-        ReplicaBuilder builder = Replica.at(url.toArray(String[]::new)).waitForCurrent(waitForCurrent);
+    ReplicaBuilder builder(String application, String tenant) {
+        // The names of the command count only if Spring's own names do not set the same group.
+        Map<String, String> variables = Map.of("CHANGEWELL_USER", orEmpty(user), "CHANGEWELL_CALL_CA", orEmpty(callCa),
+            "CHANGEWELL_CALL_CERT", orEmpty(callCert), "CHANGEWELL_CALL_KEY", orEmpty(callKey));
+        ReplicaBuilder builder =
+            Replica.builder(tenant, variables).urls(url.toArray(String[]::new)).waitForCurrent(waitForCurrent);
         if (hasText(token)) builder.token(() -> token);
         if (hasText(tokenFile)) builder.tokenFile(Path.of(tokenFile));
         if (hasText(ca)) builder.ca(Path.of(ca));
@@ -26,6 +33,15 @@ record Settings(
         if (hasText(cert)) builder.certificate(Path.of(cert), Path.of(key));
         if (hasText(rings)) builder.rings(rings);
         return hasText(instance) ? builder.consumer(application, instance) : builder.consumer(application);
+    }
+
+    private static String orEmpty(String text) {
+        return hasText(text) ? text : "";
+    }
+
+    /** Returns the settings that decide which values the application gets. */
+    List<Object> origin() {
+        return enabled && !hasText(file) ? List.of(url, orEmpty(rings)) : List.of(enabled ? file : "");
     }
 
     Path cacheFolder() {

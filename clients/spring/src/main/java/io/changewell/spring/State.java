@@ -1,8 +1,10 @@
 package io.changewell.spring;
 
+import io.changewell.client.Effective;
 import io.changewell.client.Json;
 import io.changewell.client.View;
 import java.nio.charset.StandardCharsets;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -10,16 +12,18 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.UUID;
+import java.util.stream.Stream;
 import org.springframework.core.env.MapPropertySource;
 
 /**
  * The imported collection at one revision.
  *
  * @param digest identifies the values, and reveals nothing about sealed ones
+ * @param hiding see {@link Merge#hiding}
  */
-record State(long revision, String digest, MapPropertySource source) {
+record State(long revision, String digest, MapPropertySource source, Map<String, String> hiding) {
     static State empty(Location location) {
-        return new State(0, "empty", new MapPropertySource(location.toString(), Map.of()));
+        return new State(0, "empty", new MapPropertySource(location.toString(), Map.of()), Map.of());
     }
 
     /** Throws if the collection does not exist, if a sealed value cannot be opened, or if a key is not allowed. */
@@ -29,16 +33,23 @@ record State(long revision, String digest, MapPropertySource source) {
             throw new IllegalStateException("The collection \"" + collection + "\" does not exist.");
         }
         Map<String, String> texts = view.collection(collection);
-        Map<String, Object> properties = new LinkedHashMap<>();
-        // The keys are sorted, so the key `shop.port` replaces the member `port` of the key `shop`.
-        for (String key : texts.keySet()) {
+        Merge merge = new Merge();
+        // The nearest tenant wins. The sort is stable, so within a tenant, the key `shop.port` wins over `shop`.
+        Stream<Merge.Key> keys = texts.keySet().stream().map(key -> keyOf(key, view.effective(collection, key)));
+        for (Merge.Key key : keys.sorted(Comparator.comparingLong(Merge.Key::depth)).toList()) {
             Map<String, Object> parts = new LinkedHashMap<>();
-            flatten(key, Json.read(view.unseal(collection, key)), parts);
-            check(key, parts, location);
-            properties.putAll(parts);
+            flatten(key.name(), Json.read(view.unseal(collection, key.name())), parts);
+            check(key.name(), parts, location);
+            merge.add(key, parts);
         }
         String digest = UUID.nameUUIDFromBytes(texts.toString().getBytes(StandardCharsets.UTF_8)).toString();
-        return new State(view.revision(), digest, new MapPropertySource(location.toString(), properties));
+        MapPropertySource source = new MapPropertySource(location.toString(), merge.properties());
+        return new State(view.revision(), digest, source, merge.hiding);
+    }
+
+    private static Merge.Key keyOf(String name, Effective value) {
+        long depth = value.from() == null ? 0 : value.from().chars().filter(c -> c == '/').count();
+        return new Merge.Key(name, depth, value.entry().revision());
     }
 
     private static void check(String key, Map<String, Object> parts, Location location) {

@@ -1,6 +1,9 @@
 package io.changewell.spring;
 
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+
 import io.changewell.client.Decrypter;
+import io.changewell.client.LocalReplica;
 import io.changewell.client.Replica;
 import io.changewell.client.Status;
 import io.changewell.client.Validator;
@@ -13,6 +16,7 @@ import java.util.concurrent.TimeUnit;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
 import org.springframework.context.ConfigurableApplicationContext;
+import org.springframework.context.event.ContextClosedEvent;
 
 /**
  * Connects a replica to an application. The replica stores a state only after {@link #validate} has returned, so this
@@ -37,33 +41,45 @@ final class Subscription implements Validator {
     private volatile State stored;
     /** The state with which the application starts. */
     private State first;
-    private ObservedSource firstSource;
-    /** The revision to confirm, or 0 while the application needs a restart. */
-    private volatile long usedRevision;
+    private final StartReads readAtStart = new StartReads();
+    /** Null if the application uses a cluster. */
+    private LocalReplica local;
 
     Subscription(Location location, Decrypter decrypter) {
         this.location = location;
         this.decrypter = decrypter;
-        lastFailure = new LastFailure(location.folder().resolve("last-failure"));
+        lastFailure = new LastFailure(location.isLocal() ? null : location.folder().resolve("last-failure"));
     }
 
     /** Returns the properties to start with. Throws if there are none, unless the import is optional. */
     ObservedSource open(Log earlyLog) {
-        opened = openReplica();
+        if (location.isLocal()) {
+            local = LocalReplica.of(location.localValues(), builder -> builder.decrypter(decrypter).validator(this));
+            opened = CompletableFuture.completedFuture(local.replica());
+        } else opened = openReplica();
+        CompletableFuture<Object> ready = CompletableFuture.anyOf(opened, newer);
+        if (location.isOptional) ready.completeOnTimeout(null, location.waitForCurrent().toMillis(), MILLISECONDS);
+        String problem = "No node has responded within changewell.wait-for-current.";
         try {
-            CompletableFuture.anyOf(opened, newer).join();
+            ready.join();
         } catch (CompletionException error) {
-            String message = "Cannot import " + location + ". " + error.getCause().getMessage();
-            if (!location.isOptional) throw new IllegalStateException(message, error.getCause());
-            earlyLog.warn(message);
-            stored = State.empty(location);
+            problem = error.getCause().getMessage();
+            if (!location.isOptional) {
+                throw new IllegalStateException("Cannot import " + location + ". " + problem + "\nTo start without a "
+                    + "cluster, pass changewell.enabled=false, but not in the file of a profile.", error.getCause());
+            }
         }
+        if (offerFirst(State.empty(location))) earlyLog.warn("Cannot import " + location + ". " + problem);
         State newest = newer.getNow(stored);
         first = lastFailure.is(newest) ? stored : newest;
-        usedRevision = first.revision();
-        firstSource = new ObservedSource(first);
-        firstSource.startRecording();
-        return firstSource;
+        return new ObservedSource(first, readAtStart::add);
+    }
+
+    /** Returns false if there is already a state. */
+    private synchronized boolean offerFirst(State state) {
+        if (stored != null) return false;
+        stored = state;
+        return true;
     }
 
     private CompletableFuture<Replica> openReplica() {
@@ -71,21 +87,13 @@ final class Subscription implements Validator {
     }
 
     @Override
-    public void validateStored(View view) {
-        stored = State.of(view, location);
-    }
-
-    @Override
     public void validate(View view) throws InterruptedException {
         State state = State.of(view, location);
-        // Without a copy on disk, there is no better state to protect.
-        if (stored == null) {
-            stored = state;
-            return;
-        }
+        // Without an earlier state, there is no better one to protect.
+        if (offerFirst(state)) return;
         newer.complete(state);
         try {
-            usedRevision = refresher.get().apply(state) ? state.revision() : 0;
+            refresher.get().apply(state);
             lastFailure.forget(state);
         } catch (ExecutionException failedStart) {
             throw Refusal.of(failedStart.getCause());
@@ -97,8 +105,17 @@ final class Subscription implements Validator {
     }
 
     void started(ConfigurableApplicationContext context) {
-        LOG.info("Started with revision " + first.revision() + " of " + location);
-        refresher.complete(new Refresher(context, first, firstSource.stopRecording()));
+        readAtStart.end();
+        context.addApplicationListener(event -> {
+            // A context also gets the events of its children.
+            if (event instanceof ContextClosedEvent && event.getSource() == context) close();
+        });
+        if (local == null) LOG.info("Started with revision " + first.revision() + " of " + location);
+        else {
+            LOG.info("Started without a connection to " + location);
+            context.getBeanFactory().registerSingleton("changewellLocalReplica", local);
+        }
+        refresher.complete(new Refresher(context, location, first, readAtStart));
         follow();
     }
 
@@ -108,11 +125,15 @@ final class Subscription implements Validator {
                 CompletableFuture.delayedExecutor(REOPEN_SECONDS, TimeUnit.SECONDS).execute(this::reopen);
                 return;
             }
-            replica.onStatus(this::logProblems);
             logProblems(replica.status());
-            replica.onChange(step -> replica.confirm(usedRevision));
-            replica.confirm(usedRevision);
+            replica.onChange(step -> report(replica));
+            report(replica);
         });
+    }
+
+    /** The lock keeps an older outcome from replacing a newer one. */
+    private synchronized void report(Replica replica) {
+        refresher.join().outcome().report(replica);
     }
 
     /** An application that has started without its optional import must still get the values. */
@@ -146,6 +167,7 @@ final class Subscription implements Validator {
         opened.thenAccept(Replica::close);
     }
 
+    /** Spring drops the warnings that the replica logs during the import. */
     private void logProblems(Status status) {
         if (status.problem() != null) LOG.warn(location + " keeps its last values. " + status.problem().getMessage());
         if (status.storageProblem() != null) LOG.warn(status.storageProblem());
