@@ -13,9 +13,19 @@ from ._replica import Replica
 
 _DEFAULT_URL = "http://localhost:9000"
 
+
+def _check_urls(urls: str) -> None:
+    try:
+        for url in _urls_of(urls):
+            parse_address(url)
+    except ValueError:
+        # A password with a comma would be part of the invalid URL.
+        raise ValueError("expected URLs with commas, such as https://cw-1.example:9000") from None
+
+
 # An option replaces all variables of its group. The function of a group checks its settings.
 _GROUPS: list[tuple[dict[str, str], Callable[..., object]]] = [
-    ({"url": "CHANGEWELL_URL"}, lambda url: [parse_address(each) for each in _urls_of(url)]),
+    ({"url": "CHANGEWELL_URL"}, _check_urls),
     (
         {"token": "CHANGEWELL_TOKEN", "token_file": "CHANGEWELL_TOKEN_FILE", "user": "CHANGEWELL_USER"},
         lambda token, file, user: (Token(token, file).read(), basic_authorization(user)),

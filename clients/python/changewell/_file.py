@@ -1,8 +1,9 @@
 import hashlib
 import os
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
+from functools import partial
 from io import FileIO
 from pathlib import Path
 
@@ -58,28 +59,35 @@ class CopyFile:
         return reason and f"The program rejects the stored copy: {reason}"
 
     def keep_saving(self) -> None:
-        state, saved_at = self._state, time.monotonic()
+        state = self._state
+        saved_at = checked_at = time.monotonic()
+        due_revision = 0  # The owner of the file has had time to save this change.
         while True:
             is_due = state.closed.wait(_SAVE_SECONDS) if self.problem else state.save_due.wait(_CHECK_SECONDS)
             if state.closed.is_set():
                 return
-            if is_due or time.monotonic() >= saved_at + _SAVE_SECONDS:
+            now = time.monotonic()
+            if is_due or now >= saved_at + _SAVE_SECONDS:
                 state.save_due.clear()
-                saved_at = time.monotonic()
-                self.save(must_check=not is_due)
-            else:
-                self.save(must_write=False)
+                self._attempt(self._write if self.problem is None else self._write_and_check)
+                saved_at = now
+            if self.problem is None and now >= checked_at + _CHECK_SECONDS:
+                self._attempt(partial(self._take_over, min(due_revision, self._changed_at)))
+                checked_at, due_revision = now, self._changed_at
 
-    def save(self, *, must_write: bool = True, must_check: bool = True) -> None:
-        """Write the newest state, and check the file of another process. That needs time for each change."""
+    def save(self) -> None:
+        """Make sure that the file has the newest change."""
+        self._attempt(self._write_and_check)
+
+    def _write_and_check(self, snapshot: Snapshot) -> None:
+        self._write(snapshot)
+        self._take_over(self._changed_at, snapshot)
+
+    def _attempt(self, action: Callable[[Snapshot], None]) -> None:
         with self._lock:
-            before, snapshot = self.problem, without_trial(self._state.snapshot)
+            before = self.problem
             try:
-                if must_write:
-                    self._write(snapshot)
-                if must_check and has_copy(snapshot) and self._is_outdated():
-                    self._replace(snapshot)
-                    self._saved = snapshot
+                action(without_trial(self._state.snapshot))
                 self.problem = None
             except Exception as error:
                 # The end of the file may be damaged, so the next attempt creates a new file.
@@ -102,11 +110,19 @@ class CopyFile:
             self._replace(snapshot)
         else:
             self._append(snapshot)
-        if is_other_history or snapshot.collections is not saved.collections:
+        self._note_saved(snapshot)
+
+    def _note_saved(self, snapshot: Snapshot) -> None:
+        if snapshot.collections is not self._saved.collections or snapshot.revision < self._changed_at:
             self._changed_at = snapshot.revision
         self._saved = snapshot
 
-    def _is_outdated(self) -> bool:
+    def _take_over(self, revision: int, snapshot: Snapshot) -> None:
+        if has_copy(snapshot) and self._is_outdated(revision):
+            self._replace(snapshot)
+            self._note_saved(snapshot)
+
+    def _is_outdated(self, revision: int) -> bool:
         """Return whether the file belongs to a process that is behind, or that has ended."""
         try:
             with FileIO(self._path) as file:
@@ -117,7 +133,7 @@ class CopyFile:
                 self._scanned = (header, *last_step(file, *start))
             # Without a connection, nothing touches the file, and this process has nothing newer.
             is_abandoned = self._state.name == "current" and _is_older(self._path, _ABANDONED_SECONDS)
-            return self._scanned[2] < self._changed_at or is_abandoned
+            return self._scanned[2] < revision or is_abandoned
         except FileNotFoundError:
             # Another process may have deleted the copy because access is denied.
             problem = self._state.problem
