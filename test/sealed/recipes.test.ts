@@ -109,7 +109,8 @@ t.test('the Java replica opens values with Nimbus', { skip: withoutJdk || nimbus
 
 t.test('the Python replica opens values with jwcrypto, also for pydantic', { skip: withoutPythonTools }, async (t) => {
   const cwd = await prepare(t)
-  const rest = await checkProgram(t, cwd, python, '-c', `url = "${node.url}"
+  const rest = await checkProgram(t, cwd, python, '-c', `import os
+os.environ.update(CHANGEWELL_URL="${node.url}", CHANGEWELL_CACHE="cache")
 ${await codeOf(page, 'python')}
 from changewell import ChangewellError
 from changewell.pydantic import ChangewellSettings

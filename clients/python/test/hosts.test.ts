@@ -68,8 +68,8 @@ async function start (t: Test, command: string) {
     tenant: `acme/${name}`,
     consumers: async (): Promise<Consumer[]> => (await node.get(`${path}/consumers`)).body.consumers,
     answer: () => fetch(`http://127.0.0.1:${port}`, { headers: { connection: 'close' } }).then((response) => response.text(), String),
-    until: (condition: () => boolean | Promise<boolean>, what: string) => waitFor(condition, what, 90).catch(async (error) => {
-      throw new Error(`${error.message}\n${JSON.stringify(await host.consumers())}\n${host.output.slice(-3000)}`)
+    until: (isDone: () => boolean | Promise<boolean>, what: string) => waitFor(isDone, what, 90).catch(async () => {
+      throw new Error(`timed out waiting for ${what}\n${JSON.stringify(await host.consumers())}\n${host.output.slice(-3000)}`)
     }),
   }
   child.stdout.setEncoding('utf8').on('data', (text: string) => { host.output += text })

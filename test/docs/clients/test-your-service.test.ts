@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import t from 'tap'
+import { pythonEnv } from '../../../clients/python/test/tools.ts'
 import { commandsOf } from '../../app/command.ts'
 import { startNode } from '../../support/node.ts'
 import { project } from '../../support/project.ts'
@@ -41,4 +42,10 @@ t.test('the tests for Go pass without a node', { skip: without('go') }, async (t
   const env = { ...process.env, GOPROXY: 'off', CGO_ENABLED: '0' }
   const { stdout } = await run('go', ['test', '-v', '-vet=off', '-gcflags=all=-N -l -dwarf=false', '.'], { cwd, env })
   t.equal(stdout.match(/^--- PASS/gm)?.length, 2, stdout)
+})
+
+t.test('the tests for Python pass without a node', { skip: without('python3') }, async (t) => {
+  await writeFile(join(cwd, 'test_web.py'), await codeOf(page, 'python'))
+  const { stderr } = await run('python3', ['-S', '-m', 'unittest', 'test_web'], { cwd, env: pythonEnv })
+  t.match(stderr, /^\.\.\n-+\nRan 2 tests in \S+\n\nOK\n$/)
 })
