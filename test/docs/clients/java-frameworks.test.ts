@@ -24,7 +24,8 @@ test('the beans in the documentation work with Micronaut', { skip: without('java
 
   const node = await startNodeWithCollection(t)
   await node.put(`${keysPath}/checkout`, { data: { currency: 'EUR' } })
-  const env = { ...process.env, CLASSPATH: [folder, jars].join(delimiter), CHANGEWELL_URL: node.url, CHANGEWELL_CACHE: folder }
+  const CLASSPATH = [folder, jars].join(delimiter)
+  const env = { ...process.env, CLASSPATH, CHANGEWELL_URL: node.url, CHANGEWELL_CACHE: folder }
   const { stdout } = await run('java', ['-XX:TieredStopAtLevel=1', 'example.Main'], { cwd: folder, env })
   t.match(stdout, /^setting: Setting\[currency=EUR\]$/m)
   t.match(stdout, /^health: UP \{.*\}$/m)
