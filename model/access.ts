@@ -158,7 +158,10 @@ export interface AuditRecord {
   /** The root of the caller, if that is another identity. Needs cluster version 3. */
   root?: string
   action: typeof auditActions[number]
-  /** The name of the token, issuer, recipient, setting or hook, the subject of the rule, or the id of the member or proposal. */
+  /**
+   * The name of the token, issuer, recipient, setting or hook, the subject of the rule, or the id of the member or
+   * proposal.
+   */
   target: string
   details: Record<string, unknown>
 }

@@ -316,7 +316,8 @@ function readAnyWrite (from: BinaryReader, timestamp: number): WriteCommand {
 
 function writeWrite (out: BinaryWriter, command: WriteCommand): void {
   const { idempotency, expectedTenantNames, expectedCollections, author, expiryClock } = command
-  const isAttributed = (command.attribution ?? command.step ?? command.repair ?? command.isBlind ?? command.mark) !== undefined
+  const isAttributed =
+    (command.attribution ?? command.step ?? command.repair ?? command.isBlind ?? command.mark) !== undefined
   out.u8((idempotency === undefined ? 0 : 1) | (command.else === undefined ? 0 : 2) |
     (expectedTenantNames === undefined ? 0 : 4) | (author === undefined ? 0 : 8) |
     (command.skipsSchemas === undefined ? 0 : 16) | (expiryClock === undefined ? 0 : 32) |

@@ -65,7 +65,7 @@ testClients('connect keeps one copy for each list of URLs', async (t, adapter) =
   const variables = { CHANGEWELL_URL: `${proxy.url},${other.url}`, CHANGEWELL_TOKEN: token, HOME: tempDir(t) }
   await (await connect(t, adapter, variables)).close()
   proxy.fault = hangUp
-  const offline = await connect(t, adapter, { ...variables, CHANGEWELL_URL: `${other.url},${proxy.url}` })
+  const offline = await connect(t, adapter, { ...variables, CHANGEWELL_URL: `${other.url}/,${proxy.url}` })
   matches(t, [await offline.status(), await offline.dump()], [{ state: 'stale' }, inherited])
   const otherCluster = connect(t, adapter, { ...variables, CHANGEWELL_URL: other.url }, 500)
   await t.rejects(otherCluster, { code: /^(UNREACHABLE|INVALID_RESPONSE)$/ })

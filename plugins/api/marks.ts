@@ -79,7 +79,8 @@ async function marks (instance: FastifyInstance): Promise<void> {
     const { params: { tenant, kind }, body } = request
     await raft.readBarrier()
     const mark = joinParts({ tenant: nameOf(tenant), kind, ...body })
-    return await app.write(request, reply, { then: [], mark }, () => ({ version: body.ifVersion + 1 })) as { version: number }
+    await app.write(request, reply, { then: [], mark }, () => null)
+    return { version: body.ifVersion + 1 }
   })
 
   /** @throws Problem INVALID_FIELD, CLUSTER_VERSION_TOO_LOW, TENANT_NOT_FOUND */

@@ -13,6 +13,6 @@ export function wrongConsulAddress (url: string): Problem | undefined {
   if (!/(^|v1)\/kv(\/|$)/i.test(path.replace(/(\/|%2F)+/gi, '/'))) return undefined
   return new Problem('BAD_REQUEST', {
     reason: `this port has no route for ${JSON.stringify(path)}. The key-value API of Consul is at /v1/kv/ on the client port. ` +
-      'Give the client an address with this port, and without a path',
+      'Give the client an address with this port, and without a path or a slash at its end',
   })
 }

@@ -19,7 +19,8 @@ export function replaceMark (workspace: Workspace, { author, attribution }: Auth
   const growth = bytesOfMark(record) - (before?.owner === owner ? bytesOfMark(before) : 0)
   const fits = (): boolean => growth <= 0 || hasRoom(markLimits.totalBytes, marks.bytes.useOf(owner), growth)
   if (!fits()) {
-    const unused = marks.all.filter((each) => each.owner === owner && each !== before && catalog.tenant(each.tenant) === null)
+    const unused = marks.all
+      .filter((each) => each.owner === owner && each !== before && catalog.tenant(each.tenant) === null)
     for (const each of unused.sort(byAge).slice(0, droppedMax)) if (!fits()) setMark(workspace, each, undefined)
     if (!fits()) throw new Problem('MARK_LIMIT_REACHED', { limit: markLimits.totalBytes })
   }

@@ -30,7 +30,8 @@ export class RestoredMarks {
     if (!('mark' in line)) return
     const { content, ...record } = line.mark
     const id = markId(record)
-    this.#marks.set(id, { record, content: content === undefined ? this.#earlier.get(id)?.content : Buffer.from(content) })
+    const bytes = content === undefined ? this.#earlier.get(id)?.content : Buffer.from(content)
+    this.#marks.set(id, { record, content: bytes })
   }
 
   write (batch: Batch): void {

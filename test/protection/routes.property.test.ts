@@ -106,7 +106,8 @@ const requests: Record<string, Request[]> = {
 /** These routes change no value of an existing tenant. test/protection/rules.test.ts covers undo and proposals. */
 const otherRoutes = [
   /^\S+ \/(auth|cluster|tokens|rules|issuers|leases|health|verdicts|queue|proposals|rollouts)\b/,
-  /\/(undo|check|reach|consumers|freeze|protection)$|\/(schemas|recipients|marks)\/|^POST \/tenants$|^\S+ \/v1\/(?!kv\/)/,
+  /\/(undo|check|reach|consumers|freeze|protection)$|\/(schemas|recipients|marks)\//,
+  /^POST \/tenants$|^\S+ \/v1\/(?!kv\/)/,
 ]
 
 t.test('knows every route that can write', async (t) => {

@@ -58,7 +58,8 @@ class Run {
   async step (): Promise<void> {
     const random = this.#random
     const hasRollout = Number(this.#rollout !== null)
-    const mayRace = Number(this.#rollout === null && this.#accepted === this.#commits.length - 1 && this.#plainKeys.length > 0)
+    const isCurrent = this.#accepted === this.#commits.length - 1
+    const mayRace = Number(this.#rollout === null && isCurrent && this.#plainKeys.length > 0)
     await random.weighted<() => Promise<unknown>>([
       [8, () => this.#job(this.#commitChange(random.shuffled(keys).slice(0, random.between(1, 2)), true))],
       [3, () => this.#job(this.#commit(this.#commits.at(-2)?.values ?? this.#commits[0]!.values))],
@@ -92,11 +93,13 @@ class Run {
 
   #commit (values: Values): number {
     const fileOf = (tenant: string): string => JSON.stringify({
-      fixed: 0, ...Object.fromEntries(keys.filter((key) => key.startsWith(tenant)).map((key) => [key.at(-1), values[key]])),
+      fixed: 0,
+      ...Object.fromEntries(keys.filter((key) => key.startsWith(tenant)).map((key) => [key.at(-1), values[key]])),
     })
     const files = { 'dev/env.json': fileOf('dev'), 'prod/env.json': fileOf('prod') }
     this.log.push(`commit ${this.#commits.length}: ${JSON.stringify(values)}`)
-    return this.#commits.push({ values, clone: this.#repository.commit(files, { isShallow: this.#random.percent(70) }) }) - 1
+    const clone = this.#repository.commit(files, { isShallow: this.#random.percent(70) })
+    return this.#commits.push({ values, clone }) - 1
   }
 
   #commitChange (changed: string[], mayDelete: boolean): number {
@@ -140,7 +143,8 @@ class Run {
     }
     const result = await job.ended
     const joins = !aborts && this.#rollout !== null
-    const written = keys.filter((key) => differs(key) && (changed.includes(key) || (rolling.includes(key) && (aborts || joins))))
+    const written = keys.filter(differs)
+      .filter((key) => changed.includes(key) || (rolling.includes(key) && (aborts || joins)))
     this.#accept(commit, changed, written)
     if (aborts) seen.add('abort by a job')
     if (joins) seen.add('joined rollout')

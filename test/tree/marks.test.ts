@@ -49,6 +49,7 @@ t.test('gives each caller a share, and makes room with its marks of missing tena
 
   await write(...names.slice(1, 4).map((tenant) => ({ type: 'tenant-delete', tenant })))
   t.equal((await node.put(pathOf(names[count]!), body, greedy)).status, 200)
-  const versions = await Promise.all(names.slice(0, 4).map(async (name) => (await node.get(pathOf(name), admin)).body.version))
+  const versions = await Promise.all(names.slice(0, 4)
+    .map(async (name) => (await node.get(pathOf(name), admin)).body.version))
   t.strictSame(versions, [2, 0, 0, 1])
 })

@@ -14,7 +14,8 @@ export function hasFields (json: Buffer | undefined): json is Buffer {
  */
 export function changedFields (before: Buffer | undefined, after: Buffer, countMax = Infinity): string[] {
   const [earlier, later] = [fieldsOf(before), fieldsOf(after)]
-  const changed = [...new Set([...earlier.keys(), ...later.keys()])].filter((path) => earlier.get(path) !== later.get(path))
+  const changed = [...new Set([...earlier.keys(), ...later.keys()])]
+    .filter((path) => earlier.get(path) !== later.get(path))
   return changed.length > countMax ? [] : changed.map((path) => hash('sha256', `${path} ${later.get(path)}`, 'base64url').slice(0, 4))
 }
 

@@ -77,8 +77,9 @@ export function uncommittedDoubt ({ path, ignored, sources }: Folder): string | 
   const files = [...changed, ...others].filter((name) => !/(^|\/)\./.test(name))
     .map((name) => join(path, name)).filter((file) => !unread.has(file))
   const top = realpathSync(path)
-  const read = [...sources.values()].flatMap(({ files, settings }) => [...files.values(), ...settings ? [settings] : []])
-  const targets = new Set(read.map((file) => realpathSync(file.path)).filter((file) => !(file + sep).startsWith(top + sep)))
+  const read = [...sources.values()].flatMap(({ files, settings }) => [...files.values(), settings ?? []].flat())
+  const isOutside = (file: string): boolean => !(file + sep).startsWith(top + sep)
+  const targets = new Set(read.map((file) => realpathSync(file.path)).filter(isOutside))
   for (const target of targets) {
     const { status, stdout } = git(path, '--literal-pathspecs', 'status', '--porcelain', '--ignored', '--', target)
     if (status !== 0 || stdout !== '') files.push(target)

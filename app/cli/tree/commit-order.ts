@@ -44,7 +44,8 @@ export function withCheckout (checkout: Checkout, applied: AppliedCommit[], { re
   const last = lastOf(checkout, applied)
   if (last?.id === id && result === 'newer') return applied
   const replaced = last !== undefined && (result === 'newer' || result === 'diverged') ? [last.id, ...last.earlier] : []
-  const earlier = [...new Set([...ancestors.slice(0, ancestorsMax / 2), ...replaced].map(shortId))].slice(0, ancestorsMax)
+  const earlier = [...new Set([...ancestors.slice(0, ancestorsMax / 2), ...replaced].map(shortId))]
+    .slice(0, ancestorsMax)
   // A date in the future would make all later commits look older.
   const seconds = Math.min(checkout.seconds, Math.floor(Date.now() / 1000))
   const others = applied.filter((each) => each !== last && !each.earlier.includes(shortId(id)))

@@ -15,7 +15,7 @@ export type MarkEntry = [
   commit?: string,
   previousRevision?: number,
   /** The result of `changedFields`, if the value is an object or a list. */
-  fields?: string[],
+  fields?: string[]
 ]
 
 export interface MarkState {
@@ -30,6 +30,11 @@ export interface StoredMark {
   content: string | null
   /** The revision of the cluster at the time of the read. */
   revision: number
+}
+
+interface EncodedState extends Pick<MarkState, 'commits'> {
+  format: number
+  entries: Array<[string, MarkEntry]> | null
 }
 
 const format = 1
@@ -51,7 +56,7 @@ export function encodeState ({ commits, entries }: MarkState): string {
 export function decodeState (content: string, top: string): MarkState {
   try {
     const text = gunzipSync(Buffer.from(content, 'base64'), { maxOutputLength: stateBytesMax }).toString()
-    const state = JSON.parse(text) as { format: number, commits: AppliedCommit[], entries: Array<[string, MarkEntry]> | null }
+    const state = JSON.parse(text) as EncodedState
     const isValid = state.format === format &&
       state.commits.every(({ id, earlier }) => commitIdPattern.test(id) && Array.isArray(earlier)) &&
       (state.entries ?? []).every(([key, [hash]]) => key.startsWith('["') && typeof hash === 'string')

@@ -1,4 +1,4 @@
-/* Compares a folder and a cluster with their mark, which tells who has changed an item. */
+/* Compares a folder and a cluster with their mark, to find the side that has changed an item. */
 import { hash } from 'node:crypto'
 import { isWithin } from '../../../model/names.ts'
 import { nameOf } from '../api/item.ts'
@@ -73,7 +73,8 @@ export class Merge {
   entriesAfter (plan: Plan, commit: string, revision: number): Map<string, MarkEntry> {
     const { tree, unmanaged, top } = this.#folder
     const earlier = this.#entries ?? new Map<string, MarkEntry>()
-    const left = new Set([...plan.held.map(({ change }) => change), ...plan.blocked, ...plan.kept, ...plan.skipped].map(keyOf))
+    const { held, blocked, kept, skipped } = plan
+    const left = new Set([...held.map(({ change }) => change), ...blocked, ...kept, ...skipped].map(keyOf))
     const isUnmanaged = (key: string): boolean => {
       const [tenant, collection] = JSON.parse(key) as [string, string | null]
       return unmanaged.covers(tenant, collection ?? undefined)
@@ -81,13 +82,16 @@ export class Merge {
     const entries = new Map<string, MarkEntry>()
     for (const item of itemsOf(tree)) {
       const [key, wanted] = [keyOf(item), hashIn(tree, item)]
-      if (!left.has(key) || wanted === hashIn(this.#current, item)) entries.set(key, earlier.get(key)?.[0] === wanted ? earlier.get(key)! : [wanted])
+      if (left.has(key) && wanted !== hashIn(this.#current, item)) continue
+      entries.set(key, earlier.get(key)?.[0] === wanted ? earlier.get(key)! : [wanted])
     }
-    for (const [key, entry] of earlier) if (!entries.has(key) && (left.has(key) || isUnmanaged(key))) entries.set(key, entry)
+    for (const [key, entry] of earlier) {
+      if (!entries.has(key) && (left.has(key) || isUnmanaged(key))) entries.set(key, entry)
+    }
     for (const change of plan.changes.filter(({ tenant }) => isWithin(tenant, top))) {
       const [before, after] = [contentIn(this.#current, change), contentIn(tree, change)]
       // The hash of an earlier password would confirm a guess.
-      const isSecret = change.key !== undefined && before !== undefined && hideSecrets(change.key, [before, after])[0] !== before
+      const isSecret = change.key !== undefined && hideSecrets(change.key, [before, after])[0] !== before
       const entry: MarkEntry = [hashIn(tree, change), isSecret ? null : hashIn(this.#current, change), commit, revision]
       if (hasFields(after)) entry[4] = this.#entries === null ? [] : changedFields(before, after, fieldsMax)
       entries.set(keyOf(change), entry)
@@ -116,8 +120,8 @@ export class Merge {
     if (change.type === 'delete') return added.has(marked + change.key) ? 'conflict' : null
     const wanted = contentIn(this.#folder.tree, change)
     if (fields === undefined || !hasFields(wanted)) return null
-    const repeats = fields.length === 0 || changedFields(contentIn(this.#current, change), wanted).some((field) => fields.includes(field))
-    return repeats ? 'conflict' : null
+    const changed = changedFields(contentIn(this.#current, change), wanted)
+    return fields.length === 0 || changed.some((field) => fields.includes(field)) ? 'conflict' : null
   }
 
   #folderWins (item: ItemName): boolean {

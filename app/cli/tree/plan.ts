@@ -118,7 +118,9 @@ export function isRemoval ({ type, schema, shared }: Change): boolean {
   return type.endsWith('delete') || schema === null || shared === false
 }
 
-function addWrites (found: Findings, place: Place, wanted: Collection, current: Collection, { hold }: PlanOptions): void {
+function addWrites (
+  found: Findings, place: Place, wanted: Collection, current: Collection, { hold }: PlanOptions
+): void {
   if (wanted.shared && !current.shared) found.changes.push({ type: 'collection-update', ...place, shared: true })
   for (const [pattern, schema] of wanted.schemas) {
     const before = current.schemas.get(pattern)

@@ -189,7 +189,9 @@ async function findFailure (watch: Watch): Promise<Failure | null> {
 async function explainUnconfirmed (watch: Watch): Promise<string> {
   const { collection } = watch.write
   const lists = await list(watch).catch(() => [])
-  const hasReaders = lists.flatMap(({ consumers }) => consumers).some(({ state, collections }) => (
+  const all = lists.flatMap(({ consumers }) => consumers)
+  if (all.some(({ revoked }) => revoked)) return 'No live consumer has confirmed the write, and some have lost their access.'
+  const hasReaders = all.some(({ state, collections }) => (
     !['silent', 'failed'].includes(state) && (collection === undefined || collections?.includes(collection) !== false)))
   if (!hasReaders) return 'No live consumer reads this data, so nothing has confirmed it.'
   return 'The write changes no value of the live consumers, so nothing has confirmed it. Overrides hide it, or they read other data.'

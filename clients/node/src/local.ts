@@ -2,7 +2,7 @@ import { assertName, assertOptions } from './checks.ts'
 import { ChangewellError } from './error.ts'
 import { Http } from './http.ts'
 import { jsonTextOf } from './json-text.ts'
-import { Replica, type ReplicaOptions } from './replica.ts'
+import { reasonOf, Replica, type ReplicaOptions } from './replica.ts'
 import { Update } from './update.ts'
 import { readValues, type Texts } from './values-file.ts'
 
@@ -17,10 +17,11 @@ export interface LocalReplica {
   /** Pass it to the code under test. Its writes and locks fail with the code `LOCAL_REPLICA`. */
   readonly replica: Replica
   /**
-   * Sets a key in a new revision. Resolves when the replica has the value, and has called its listeners.
+   * Sets a key in a new revision. Resolves when the replica has the value, and its listeners have finished.
    *
    * @param value any JSON value, or a `RawJson`
-   * @throws ChangewellError `REJECTED` if `validate` rejects the change, which is then dropped; `CLOSED`
+   * @throws ChangewellError `REJECTED` if `validate` rejects the change, which is then dropped, or if a listener
+   * fails; `CLOSED`
    */
   readonly set: (collection: string, key: string, value: unknown) => Promise<void>
   /** Like `set`, but deletes the key. */
@@ -60,7 +61,7 @@ export async function localReplica (
 
   // The calls of an async validator must not overlap.
   let last: Promise<unknown> = Promise.resolve()
-  const change = (collection: string, key: string, text: string | null): Promise<void> => {
+  const change = async (collection: string, key: string, text: string | null): Promise<void> => {
     assertName('The name of the collection', collection)
     assertName('The key', key)
     const applied = last.then(() => {
@@ -70,7 +71,9 @@ export async function localReplica (
       return apply(revision, update)
     })
     last = applied.catch(() => {})
-    return applied
+    await Promise.all((await applied).map((result) => result.catch((error: unknown) => {
+      throw new ChangewellError({ code: 'REJECTED', message: `A listener failed: ${reasonOf(error)}`, cause: error })
+    })))
   }
   return {
     replica,

@@ -118,6 +118,8 @@ export class Replica extends EventEmitter<Events> {
   #problem: ChangewellError | null = null
   /** The id in the last event `trial`. */
   #trialId: string | null = null
+  /** The results of the last listeners on which no report depends. */
+  #unreported: Array<Promise<unknown>> = []
   #isNewConnection = false
   #haveAllUrlsFailed = false
 
@@ -196,18 +198,21 @@ export class Replica extends EventEmitter<Events> {
    */
   static local (
     options: ReplicaOptions, http: Http
-  ): { replica: Replica, apply: (revision: number, update: Update) => Promise<void> } {
+  ): { replica: Replica, apply: (revision: number, update: Update) => Promise<Array<Promise<unknown>>> } {
     const replica = new Replica({ ...options, consumer: false }, undefined, http)
     return { replica, apply: (revision, update) => replica.#applyLocal(revision, update) }
   }
 
-  async #applyLocal (revision: number, update: Update): Promise<void> {
+  /** Returns the results of the listeners. */
+  async #applyLocal (revision: number, update: Update): Promise<Array<Promise<unknown>>> {
     await this.#validation?.check(revision, update, null)
     const rejection = this.#validation?.rejection
     this.#validation?.forget()
     if (this.#state === 'closed') throw closedReplica()
     if (rejection != null) throw rejection.problem
+    this.#unreported = []
     this.#apply(revision, update, null)
+    return this.#unreported
   }
 
   async #open (): Promise<void> {
@@ -548,7 +553,8 @@ export class Replica extends EventEmitter<Events> {
         this.#consumer!.listeners.hold(buffer, call.applied)
       }
       const results = this.#notify('change', step)
-      if (call !== null) void this.#awaitListeners(call, results)
+      if (call === null) this.#unreported = results
+      else void this.#awaitListeners(call, results)
     }
     const trialId = this.#copy.trial?.id ?? null
     if (trialId !== this.#trialId) this.#notify('trial', this.#trialId = trialId)
@@ -602,7 +608,7 @@ function closedReplica (): ChangewellError {
 }
 
 /** A program can throw any value, even one that cannot be converted to a text. */
-function reasonOf (error: unknown): string {
+export function reasonOf (error: unknown): string {
   try {
     return messageOf(error) || String(error)
   } catch {

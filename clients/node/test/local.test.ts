@@ -37,3 +37,15 @@ t.test('rejects values that no node could have', async (t) => {
   writeFileSync(file, '{"a": 1, "a": 2}')
   await t.rejects(localReplica(file, { collection: 'web' }), /web\.json: "a" appears twice/)
 })
+
+t.test('fails if a listener fails, as a write with --wait would', async (t) => {
+  const local = await localReplica({ web: { workers: 4 } })
+  local.replica.on('change', async ({ changes: [change] }) => {
+    await setImmediate()
+    if (change!.key === 'bad') throw new Error('boom')
+    if (change!.key === 'workers') await local.set('web', 'threads', 16)
+  })
+  await t.rejects(local.set('web', 'bad', 1), { code: 'REJECTED', message: 'A listener failed: boom' })
+  await local.set('web', 'workers', 8)
+  t.equal(local.replica.collection('web').get('threads'), 16)
+})

@@ -89,7 +89,7 @@ def _urls_of(url: str | Sequence[str]) -> list[str]:
 
 def _folder_for(urls: list[str]) -> Path | None:
     """Each cluster has its own folder, because clusters can have tenants with the same name."""
-    name = hashlib.sha256(",".join(sorted(urls)).encode()).hexdigest()[:16]
+    name = hashlib.sha256(",".join(sorted(url.rstrip("/") for url in urls)).encode()).hexdigest()[:16]
     if cache := os.environ.get("CHANGEWELL_CACHE"):
         return Path(cache, name)
     for variable, path in (("XDG_CACHE_HOME", ""), ("HOME", ".cache"), ("USERPROFILE", ".cache")):

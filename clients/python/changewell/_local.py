@@ -64,6 +64,8 @@ class Local:
 
     def set(self, collection: str, key: str, value: object) -> None:
         """Write a value that `json.dumps` accepts, or a `JsonText`. Creates a missing collection."""
+        if not collection or not key:
+            raise ValueError("A name must not be empty.")
         with self._lock:
             draft = Draft(self._state.snapshot)
             draft.set(collection, key, self._value_of(value))

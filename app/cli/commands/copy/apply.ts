@@ -197,7 +197,8 @@ async function check (send: StreamCall, prepared: Prepared, options: Options): P
 async function converge (job: Job, prepared: Prepared): Promise<Prepared | null> {
   const setback = await attempt(job, prepared)
   if (setback === null) return prepared
-  const next = await prepareAgain(job.send, prepared, job.options).catch((error: unknown) => { throw setback.outcome ?? error })
+  const next = await prepareAgain(job.send, prepared, job.options)
+    .catch((error: unknown) => { throw setback.outcome ?? error })
   const error = setback(next)
   if (error !== null) throw error
   const overtaken = overtakenError(prepared.plan, next.plan, next.pending)

@@ -65,7 +65,8 @@ export function markingOf (stored: StoredMark, top: string, checkout: Checkout |
  *
  * @throws ExplainedError if the mark of `--git` is too large
  */
-export function markChangeOf ({ tenant, kind, version, commits }: Marking, entries: Map<string, MarkEntry> | null): MarkChange {
+export function markChangeOf (marking: Marking, entries: Map<string, MarkEntry> | null): MarkChange {
+  const { tenant, kind, version, commits } = marking
   const content = encodeState({ commits, entries })
   if (content.length <= markLimits.contentBytes) return { tenant, kind, ifVersion: version, content }
   if (kind === 'folder') return { tenant, kind, ifVersion: version, content: '' }

@@ -9,12 +9,15 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CopyOnWriteArraySet;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
 
 /** The newest copy, its status, and everyone who waits for changes. Reading takes no lock. */
 final class LiveCopy {
     final Set<Mailbox<Step>> stepReceivers = new CopyOnWriteArraySet<>();
     final Set<Mailbox<Status>> statusReceivers = new CopyOnWriteArraySet<>();
+    /** The last exception of a listener, if the replica sends no reports. */
+    final AtomicReference<Throwable> unreportedFailure = new AtomicReference<>();
     /** Completes when data can be read, and fails if the server rejects the first request. */
     final CompletableFuture<Void> firstCopy = new CompletableFuture<>();
     /** Completes when a node has confirmed the copy or rejected the request, or when the replica is closed. */
@@ -243,6 +246,7 @@ final class LiveCopy {
             listener.accept(step);
         } catch (Throwable error) {
             failure = error;
+            if (consumer == null) unreportedFailure.set(error);
             throw error;
         } finally {
             if (consumer != null && consumer.finish(mailbox, step, failure)) onListenerProgress.run();

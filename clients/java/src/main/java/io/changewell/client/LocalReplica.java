@@ -123,7 +123,8 @@ public final class LocalReplica implements AutoCloseable {
      * @param collection the name of the collection, which is created if it does not exist
      * @param key the key
      * @param json the new value as JSON text
-     * @throws ChangewellException {@code REJECTED} if the validator rejects the change, which is then dropped
+     * @throws ChangewellException {@code REJECTED} if the validator rejects the change, which is then dropped, or if
+     *     a listener fails
      * @throws IllegalArgumentException if the text is not valid JSON
      */
     public void set(String collection, String key, String json) {
@@ -135,13 +136,15 @@ public final class LocalReplica implements AutoCloseable {
      *
      * @param collection the name of the collection
      * @param key the key
-     * @throws ChangewellException {@code REJECTED} if the validator rejects the change, which is then dropped
+     * @throws ChangewellException {@code REJECTED} if the validator rejects the change, which is then dropped, or if
+     *     a listener fails
      */
     public void delete(String collection, String key) {
         change(revision -> List.of(new Edit.Put(collection, key, null)));
     }
 
     private static Edit put(String collection, String key, String json, long revision) {
+        if (collection.isEmpty() || key.isEmpty()) throw new IllegalArgumentException("A name must not be empty.");
         try {
             Json.check(Objects.requireNonNull(json, "Pass \"null\" for the JSON value null."));
         } catch (IllegalArgumentException error) {
@@ -160,7 +163,10 @@ public final class LocalReplica implements AutoCloseable {
             Rejection rejection = live.offer(copy.apply(editsAt.apply(revision), revision), Trial.NONE, false);
             if (rejection != null) throw rejection.problem();
         }
-        if (!Mailbox.isWorker()) live.stepReceivers.forEach(mailbox -> mailbox.idle().join());
+        if (Mailbox.isWorker()) return;
+        live.stepReceivers.forEach(mailbox -> mailbox.idle().join());
+        Throwable failure = live.unreportedFailure.getAndSet(null);
+        if (failure != null) throw new ChangewellException("REJECTED", "A listener failed: " + failure, failure);
     }
 
     /** Closes the replica. */

@@ -38,7 +38,8 @@ final class Variables {
 
     /** Each cluster has its own folder, because clusters can have tenants with the same name. Can return null. */
     Path folderFor(List<String> urls) {
-        String name = ReplicaFile.hashOf(urls.stream().sorted().collect(Collectors.joining(",")));
+        String name = ReplicaFile.hashOf(
+            urls.stream().map(url -> url.replaceFirst("/+$", "")).sorted().collect(Collectors.joining(",")));
         if (has(CACHE)) return Path.of(get(CACHE), name);
         Path cache = Path.of(get("XDG_CACHE_HOME"));
         if (!cache.isAbsolute()) cache = Path.of(has("HOME") ? get("HOME") : get("USERPROFILE")).resolve(".cache");

@@ -35,6 +35,14 @@ class LocalReplicaTest {
     }
 
     @Test
+    void failsIfAListenerFails() {
+        local.replica().onChange(step -> assertEquals("8", step.changes().get(0).text()));
+        assertEquals("REJECTED", assertThrows(ChangewellException.class, () -> local.set("web", "workers", "9")).code());
+        local.set("web", "workers", "8");
+        assertThrows(IllegalArgumentException.class, () -> local.set("web", "", "8"));
+    }
+
+    @Test
     void namesAValueThatIsNotJson() {
         Throwable error = assertThrows(IllegalArgumentException.class, () -> local.set("web", "mode", "fast"));
         String message = error.getMessage();
