@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
@@ -71,6 +72,14 @@ testClients('connect keeps one copy for each list of URLs', async (t, adapter) =
   await t.rejects(otherCluster, { code: /^(UNREACHABLE|INVALID_RESPONSE)$/ })
 })
 
+testClients('connect keeps its copy if a password or a slash in the URL changes', async (t, adapter) => {
+  const variables = { CHANGEWELL_CACHE: tempDir(t), CHANGEWELL_TOKEN: token }
+  for (const url of [`${node.url}/`, node.url.replace('//', '//app:app@')]) {
+    await (await connect(t, adapter, { ...variables, CHANGEWELL_URL: url })).close()
+  }
+  t.strictSame(readdirSync(variables.CHANGEWELL_CACHE), [createHash('sha256').update(node.url).digest('hex').slice(0, 16)])
+})
+
 testClients('connect stores its copy in the cache folder', async (t, adapter) => {
   for (const [name, path] of [['HOME', '.cache/changewell'], ['XDG_CACHE_HOME', 'changewell'], ['CHANGEWELL_CACHE', '']] as const) {
     const folder = tempDir(t)
@@ -84,11 +93,14 @@ testClients('connect stores its copy in the cache folder', async (t, adapter) =>
 testClients('connect names a wrong variable, but no secret', async (t, adapter) => {
   const [missing, present] = [join(tempDir(t), 'missing'), join(tempDir(t), 'present')]
   writeFileSync(present, token)
+  const certificate = new PemFolder(t).write('own.pem', authority().certificate)
   for (const [name, variables] of [
     ['CHANGEWELL_USER', { CHANGEWELL_TOKEN: token, CHANGEWELL_USER: `app:${token}` }],
     ['CHANGEWELL_TOKEN_FILE', { CHANGEWELL_TOKEN: token, CHANGEWELL_TOKEN_FILE: present }],
     ['CHANGEWELL_USER', { CHANGEWELL_USER: token }],
     ['CHANGEWELL_TOKEN_FILE', { CHANGEWELL_TOKEN_FILE: missing }],
+    ['CHANGEWELL_TOKEN_FILE', { CHANGEWELL_TOKEN_FILE: token }],
+    ['CHANGEWELL_CALL_KEY', { CHANGEWELL_CALL_CERT: certificate, CHANGEWELL_CALL_KEY: `-----BEGIN PRIVATE KEY-----\n${token}` }],
     ['CHANGEWELL_CALL_CA', { CHANGEWELL_CALL_CA: missing }],
     ['CHANGEWELL_CALL_KEY', { CHANGEWELL_CALL_CERT: present }],
     ['CHANGEWELL_URL', { CHANGEWELL_URL: node.url.replace('http://', `ftp://app:${token}@`) }],

@@ -5,7 +5,7 @@ import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import { Adapter } from './adapter.ts'
 import { startSharedNode, testClients } from './case.ts'
-import { FaultProxy, problem } from './fault-proxy.ts'
+import { FaultProxy, hangUp, problem } from './fault-proxy.ts'
 import { Tenant } from './tenant.ts'
 
 const node = await startSharedNode()
@@ -51,4 +51,21 @@ testClients('logs the start and the end of each lasting problem once', async (t,
   await waitFor(() => count('saved again') > 0, 'the end of the problem with the folder')
   const texts = ['is invalid', 'NO_LEADER from', 'UNAUTHENTICATED from', 'current again', 'saved again', tokenOf('app')]
   t.strictSame(texts.map(count), [1, 1, 1, 2, 1, 0], adapter.log)
+})
+
+testClients('logs a start from the copy on disk while no node responds', async (t, _adapter, language) => {
+  const tenant = await Tenant.create(node)
+  const proxy = await FaultProxy.open(t, node.url)
+  const options = { urls: [proxy.url], tenant: tenant.name, folder: tempDir(t) }
+  const [short, long] = [Adapter.start(t, language), Adapter.start(t, language)]
+  await (await short.open(t, options)).close()
+
+  proxy.fault = hangUp
+  await (await short.open(t, options)).close()
+  await t.resolves(waitFor(() => short.log.includes('not current'), 'the warning of a short program'))
+
+  // The warning must not wait for the timeout of the request, which has another text.
+  proxy.fault = () => {}
+  await long.open(t, options)
+  await t.resolves(waitFor(() => long.log.includes('No node has responded'), 'the warning about the silence', 60))
 })

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -79,6 +80,10 @@ func completeToken(o *Options) error {
 	case o.Token != "" && !tokenPattern.MatchString(strings.TrimSpace(o.Token)):
 		return errorf("INVALID_OPTION", "CHANGEWELL_TOKEN must contain only the token, as one word of ASCII text.")
 	case o.TokenFile != "":
+		// The error lacks the path, which can be the token.
+		if _, err := os.ReadFile(o.TokenFile); err != nil {
+			return errorf("INVALID_OPTION", "Cannot read the file in CHANGEWELL_TOKEN_FILE (%v). Correct the path.", errors.Unwrap(err))
+		}
 		if _, err := (&tokenSource{path: o.TokenFile}).read(); err != nil {
 			return errorf("INVALID_OPTION", "CHANGEWELL_TOKEN_FILE: %s", problemOf(err).Message)
 		}

@@ -67,6 +67,10 @@ async function credentialsOf (urls: string[], variable: Variable): Promise<Conne
     throw new TypeError('CHANGEWELL_TOKEN must contain only the token, as one word of ASCII text.')
   }
   if (tokenFile !== undefined) {
+    // The error lacks the path, which can be the token.
+    await readFile(tokenFile).catch(({ code }) => {
+      throw new TypeError(`Cannot read the file in CHANGEWELL_TOKEN_FILE (${code}). Correct the path.`)
+    })
     await tokenReader(tokenFile)().catch((error) => { throw new TypeError(`CHANGEWELL_TOKEN_FILE: ${messageOf(error)}`) })
   }
   if (user === undefined) return { url: urls, token, tokenFile }

@@ -23,6 +23,14 @@ class Address:
     prefix: str
     authorization: str | None = field(repr=False)
 
+    @property
+    def base(self) -> str:
+        """The URL without credentials, a default port and a trailing slash."""
+        scheme, default_port = ("https", 443) if self.is_secure else ("http", 80)
+        host = f"[{self.host}]" if ":" in self.host else self.host
+        port = "" if self.port == default_port else f":{self.port}"
+        return f"{scheme}://{host}{port}{self.prefix}"
+
 
 def parse_address(url: str) -> Address:
     parts = _URL.fullmatch(url.strip())

@@ -75,6 +75,9 @@ def _read_group(variables: dict[str, str], check: Callable[..., object]) -> dict
         raise ValueError(f"{names}: set only one of them.")
     if "cert_file" in settings and sum(map(bool, settings.values())) == 1:
         raise ValueError(f"{' and '.join(variables.values())}: set both or neither.")
+    for name, value in settings.items():
+        if value and name.endswith("_file"):
+            _check_readable(variables[name], value)
     try:
         if names:
             check(*settings.values())
@@ -83,13 +86,22 @@ def _read_group(variables: dict[str, str], check: Callable[..., object]) -> dict
     return settings
 
 
+def _check_readable(variable: str, path: str) -> None:
+    """The error lacks the path, which can be a secret that was meant for the file."""
+    try:
+        Path(path).read_bytes()
+    except OSError as error:
+        raise ValueError(f"Cannot read the file in {variable}: {error.strerror}. Correct the path.") from None
+
+
 def _urls_of(url: str | Sequence[str]) -> list[str]:
     return [each.strip() for each in (url.split(",") if isinstance(url, str) else url)]
 
 
 def _folder_for(urls: list[str]) -> Path | None:
     """Each cluster has its own folder, because clusters can have tenants with the same name."""
-    name = hashlib.sha256(",".join(sorted(urls)).encode()).hexdigest()[:16]
+    bases = sorted(parse_address(url).base for url in urls)
+    name = hashlib.sha256(",".join(bases).encode()).hexdigest()[:16]
     if cache := os.environ.get("CHANGEWELL_CACHE"):
         return Path(cache, name)
     for variable, path in (("XDG_CACHE_HOME", ""), ("HOME", ".cache"), ("USERPROFILE", ".cache")):

@@ -2,7 +2,7 @@ import time
 
 from ._error import ChangewellError, is_denial, log
 
-_OUTAGE_SECONDS = 5  # The restart of a node is not worth a warning.
+OUTAGE_SECONDS = 5  # The restart of a node is not worth a warning.
 
 
 class ProblemLog:
@@ -22,7 +22,7 @@ class ProblemLog:
             return
         self._started_at = self._started_at or time.monotonic()
         is_outage = problem.code != "REJECTED" and not is_denial(problem)
-        if is_outage and not is_outage_certain and time.monotonic() < self._started_at + _OUTAGE_SECONDS:
+        if is_outage and not is_outage_certain and time.monotonic() < self._started_at + OUTAGE_SECONDS:
             return
         kind = "outage" if is_outage else problem.code
         if kind not in self._logged:

@@ -20,6 +20,7 @@ from ._file import CopyFile
 from ._follower import Follower
 from ._hosts import is_pool_worker, is_repeating_main, is_starting_subprocess, is_uwsgi_master, uwsgi_problem
 from ._loops import Loop
+from ._problem_log import OUTAGE_SECONDS
 from ._reporter import Reporter
 from ._snapshot import Snapshot
 from ._state import State, Status
@@ -171,6 +172,9 @@ class Replica:
         if first_name != "starting" and (problem := state.problem) is not None:
             # A short program would otherwise use the old copy without a warning.
             state.problem_log.note(problem, is_outage_certain=True)
+        elif state.name == "stale":
+            stored = state.snapshot
+            start_thread(lambda: self._log_silence(stored))
         with state.lock:
             self._check_not_closed()
             if state.name != "starting":
@@ -180,6 +184,15 @@ class Replica:
                 raise problem
         message = f"The replica of tenant {state.tenant!r} did not open in time: {problem}"
         raise ChangewellError(problem.code, f"{message}. {file_problem}" if file_problem else message)
+
+    def _log_silence(self, stored: Snapshot) -> None:
+        """A request to a silent node fails only after a long time."""
+        state = self._state
+        state.closed.wait(OUTAGE_SECONDS)
+        with state.lock:
+            if state.name == "stale" and state.snapshot is stored:
+                problem = state.problem or ChangewellError("UNREACHABLE", "No node has responded.")
+                state.problem_log.note(problem, is_outage_certain=True)
 
     def _connect(self, *, has_trials: bool, is_reporting: bool) -> None:
         """A process must not report if its usual end looks like a crash, because that aborts rollouts."""

@@ -27,7 +27,7 @@ final class LiveCopy {
     private final SortedMap<Long, CompletableFuture<Void>> awaited = new TreeMap<>();
     final NewestView newest = new NewestView();
     private volatile Status status = new Status(Status.State.STARTING, 0, null, null, null);
-    private final ProblemLog log;
+    final ProblemLog log;
     /** Null if the data is only in memory. */
     private Disk disk;
     /** Null if the replica sends no reports. */
@@ -94,6 +94,7 @@ final class LiveCopy {
      * @return null, or the first rejection if the program accepts none of them
      */
     Rejection offer(Copy committed, Trial trial, boolean isReload) {
+        log.noteResponse();
         Rejection known = trialRejection;
         if (known != null && !known.copy().trial.id.equals(trial.id)) known = null;
         Rejection first = null;

@@ -39,13 +39,24 @@ final class ProblemLog {
             logged = null;
             warn(subject + " is current again.");
         }
+        ChangewellException problem = next.problem();
         // Before the first copy, opening fails with the problem.
-        if (next.problem() == null || next.state() == Status.State.STARTING) outage = null;
-        else if (next.problem().isRejection() || next.problem().code().equals("REJECTED")) logProblem();
+        if (next.state() != Status.State.STALE && next.state() != Status.State.GONE) outage = null;
+        else if (problem != null && (problem.isRejection() || problem.code().equals("REJECTED"))) logProblem();
         else if (outage == null) {
             Object started = outage = new Object();
             AFTER_OUTAGE.execute(() -> logOutage(started));
         }
+    }
+
+    /** A node has sent a state. The replica stays stale while a slow validator checks it, but that is no outage. */
+    synchronized void noteResponse() {
+        outage = null;
+    }
+
+    /** Logs an outage at once, because a short program can end before the timer. */
+    synchronized void flush() {
+        if (outage != null && status.problem() != null) logOutage(outage);
     }
 
     private synchronized void logOutage(Object started) {
@@ -54,7 +65,8 @@ final class ProblemLog {
     }
 
     private void logProblem() {
-        ChangewellException problem = status.problem();
+        ChangewellException problem = Objects.requireNonNullElseGet(status.problem(),
+            () -> new ChangewellException("UNREACHABLE", "No node has responded.", null));
         // Each write repeats a rejection with a new revision, but with the same reason.
         String kind = problem.code().equals("REJECTED") ? "REJECTED " + problem.getCause() : problem.code();
         if (Objects.equals(kind, logged)) return;

@@ -70,7 +70,10 @@ public final class Replica implements AutoCloseable {
         }, "changewell-replica-" + tenant);
         CompletableFuture<Replica> opened = live.firstCopy
             .thenCompose(ready -> live.settled.completeOnTimeout(null, waitMs, TimeUnit.MILLISECONDS))
-            .thenApplyAsync(ready -> this, Mailbox.THREADS);
+            .thenApplyAsync(ready -> {
+                live.log.flush();
+                return this;
+            }, Mailbox.THREADS);
         opened.whenComplete((replica, error) -> {
             if (error != null) close();
         });

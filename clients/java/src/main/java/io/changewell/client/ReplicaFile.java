@@ -221,8 +221,10 @@ final class ReplicaFile {
 
     private boolean isOutdated(long revisionMin) {
         try (FileChannel other = FileChannel.open(path)) {
+            // During an outage, no process appends, and the copy of this one may be older.
+            Instant limit = Instant.ofEpochMilli(newest.confirmedAt).minus(TAKEOVER_AGE);
             return Blocks.lastRevision(other) < revisionMin
-                || Files.getLastModifiedTime(path).toInstant().isBefore(Instant.now().minus(TAKEOVER_AGE));
+                || Files.getLastModifiedTime(path).toInstant().isBefore(limit);
         } catch (IOException unusable) {
             return true;
         }

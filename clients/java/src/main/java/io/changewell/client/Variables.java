@@ -7,6 +7,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** The environment variables of the command {@code changewell}. Errors name a variable, and never show a secret. */
 final class Variables {
@@ -38,7 +39,9 @@ final class Variables {
 
     /** Each cluster has its own folder, because clusters can have tenants with the same name. Can return null. */
     Path folderFor(List<String> urls) {
-        String name = ReplicaFile.hashOf(urls.stream().sorted().collect(Collectors.joining(",")));
+        // The text of a node has no password, which can change. An invalid URL fails later.
+        Stream<String> bases = urls.stream().map(url -> String.valueOf(Node.parse(url)));
+        String name = ReplicaFile.hashOf(bases.sorted().collect(Collectors.joining(",")));
         if (has(CACHE)) return Path.of(get(CACHE), name);
         Path cache = Path.of(get("XDG_CACHE_HOME"));
         if (!cache.isAbsolute()) cache = Path.of(has("HOME") ? get("HOME") : get("USERPROFILE")).resolve(".cache");

@@ -42,7 +42,7 @@ class ReplicaFileTest {
     private void put(ReplicaFile file, String key, String text) {
         long revision = copy.revision + 1;
         copy = copy.apply(List.of(new Edit.Put("s", key, new Row(text, revision, 0))), revision);
-        file.write(new Blocks.Saved(copy, 0), false);
+        file.write(new Blocks.Saved(copy, System.currentTimeMillis()), false);
     }
 
     private long storedRevision() {
@@ -132,6 +132,16 @@ class ReplicaFileTest {
         file.check();
         assertEquals(2, storedRevision());
         Files.delete(file());
+        file.check();
+        assertEquals(2, storedRevision());
+    }
+
+    @Test
+    void keepsTheNewerFileOfAnotherProcessDuringAnOutage() throws IOException {
+        ReplicaFile file = open();
+        file.write(new Blocks.Saved(copy, Instant.now().minus(Duration.ofMinutes(5)).toEpochMilli()), false);
+        put(open(), "a", "1");
+        changeModificationTime(file(), Duration.ofMinutes(4));
         file.check();
         assertEquals(2, storedRevision());
     }

@@ -287,7 +287,8 @@ public final class Adapter {
                 call.replica().delete(call.text("collection"), call.text("key"), options(call)).join());
             case "transaction" -> Json.read(call.replica().client().transaction(json(call.members.get("body"))).join());
             case "close" -> {
-                // Also while the replica is opening.
+                // Also while the replica is opening, and after invalid variables.
+                if (call.session() == null) yield null;
                 CompletableFuture<Replica> opened = call.session().opened;
                 if (!opened.completeExceptionally(new IllegalStateException("closed"))) {
                     opened.thenAccept(Replica::close).exceptionally(failed -> null).join();
