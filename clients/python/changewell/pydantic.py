@@ -4,7 +4,8 @@ from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from contextvars import ContextVar
 from functools import lru_cache
-from typing import Any, TypeVar, get_args
+from types import UnionType
+from typing import Any, TypeVar, Union, get_args, get_origin
 
 from pydantic import AliasChoices, AliasPath, BaseModel, ValidationError
 from pydantic.fields import FieldInfo
@@ -88,7 +89,9 @@ class ChangewellSource(EnvSettingsSource):
 
     def decode_complex_value(self, field_name: str, field: FieldInfo, value: Any) -> Any:
         """Only the text of an env file needs parsing. A validator of the field may accept other text."""
-        if isinstance(value, str):
+        kind = getattr(field, "annotation", None)  # A nested name can have no field.
+        accepts_text = get_origin(kind) in (Union, UnionType) and str in get_args(kind)
+        if isinstance(value, str) and not accepts_text:
             with suppress(ValueError):
                 return super().decode_complex_value(field_name, field, value)
         return value

@@ -52,6 +52,13 @@ class PydanticTest(unittest.TestCase):
         with self.assertRaisesRegex(ValueError, "^env/hosts: Input should be a valid list$"):
             read({"APP_HOSTS": "a,b"})
 
+    def test_does_not_parse_the_text_of_a_field_that_accepts_text(self) -> None:
+        class Either(ChangewellSettings):
+            ids: str | list[str]
+
+        for text in ("123", "null", '["a"]'):
+            self.assertEqual(read({"ids": text}, Either), {"ids": text})
+
     def test_warns_once_of_each_key_without_an_effect(self) -> None:
         with self.assertLogs("changewell") as logs:
             snapshot = local(
