@@ -96,10 +96,17 @@ const long = {
   'test/snapshot': ['snapshot'],
   'test/storage': ['change-blocks', 'damage', 'pending-values', 'rocksdb', 'space', 'thread-pool'],
   'test/tls': ['ca-rotation', 'listeners'],
-  'test/transfer': ['load', 'restore-tenant'],
+  'test/transfer': ['restore-tenant'],
   'test/tree': ['round-trip.property'],
   'test/uploads': ['leader-changes', 'lines'],
   'test/webhooks': ['restarts'],
+}
+
+/** Long files for which `.ci/run` has no time. It has shorter tests of their features. */
+const overflow = {
+  'clients/contract': ['processes', 'responses'],
+  'test/cluster': ['restart'],
+  'test/transfer': ['load'],
 }
 
 function pathsOf (table) {
@@ -107,7 +114,9 @@ function pathsOf (table) {
 }
 
 const files = {
-  quick: pathsOf(exceptions), slow: [...pathsOf(dependent), ...pathsOf(long)], ecosystem: pathsOf(ecosystem),
+  quick: pathsOf(exceptions),
+  slow: [...pathsOf(dependent), ...pathsOf(long)],
+  ecosystem: [...pathsOf(ecosystem), ...pathsOf(overflow)],
 }
 
 /** All files that this module names. */
