@@ -28,5 +28,6 @@ export const statedCommit = Type.Optional(Type.Object({
 export function checkCommit ({ id, url }: StatedCommit): void {
   if (!commitIdPattern.test(id)) checkFault('must be 40 or 64 hex digits. Send the full id, as "git rev-parse HEAD" prints it', '/commit/id')
   if (url === undefined || isCommitUrl(url)) return
+  if (commitUrlPattern.test(url) && !URL.canParse(url)) checkFault(`must be a URL such as ${example.url}`, '/commit/url')
   checkFault(`must be an http or https URL of at most ${commitUrlCharactersMax} visible ASCII characters, without credentials`, '/commit/url')
 }

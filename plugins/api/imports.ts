@@ -7,7 +7,7 @@ import { decodeCollectionUpdate } from '../../model/collection-update.ts'
 import { importBytesMax, importChangesMax } from '../../model/import-limits.ts'
 import { parseEnvelope } from '../../model/json/envelope.ts'
 import { joinParts } from '../../model/mark.ts'
-import { validateMessage } from '../../model/names.ts'
+import { validateMessage, validateTenantName } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { Type } from '../../lib/schema-type.ts'
 import type { Compare } from '../../model/types.ts'
@@ -83,7 +83,9 @@ async function imports (instance: FastifyInstance): Promise<void> {
     })
     const at = (branch: string, place: number): string => `/changes/${branch === 'compare' ? conditional[place] : place}`
     const write: WriteRequest = { compare, then, at, fields: { tags: '/tags' }, allowsReaders: dryRun === true }
-    if (request.body.mark !== undefined && dryRun !== true) write.mark = joinParts(request.body.mark)
+    const { mark } = request.body
+    if (mark !== undefined) checkFault(validateTenantName(mark.tenant), '/mark/tenant')
+    if (mark !== undefined && dryRun !== true) write.mark = joinParts(mark)
     if (request.body.propose === true) write.role = 'propose'
     if (request.body.commit !== undefined) {
       checkCommit(request.body.commit)

@@ -4,9 +4,10 @@ import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../lib/schema-type.ts'
 import { assertClusterVersion } from '../../model/cluster-version.ts'
 import { joinParts, markKinds, markLimits, markPartBytes } from '../../model/mark.ts'
-import { isDecimal, validateReference } from '../../model/names.ts'
+import { validateReference, validateTenantName } from '../../model/names.ts'
 import { readMark } from '../../storage/read/marks.ts'
 import { checkFault } from '../http/checks.ts'
+import { tenantNameLimits } from '../http/limits.ts'
 import { problems, tenantParams } from '../http/route-schemas.ts'
 
 const kind = Type.Enum([...markKinds], {
@@ -22,7 +23,11 @@ const replacement = {
 }
 
 /** The member of `POST /imports`. */
-export const markChange = Type.Object({ tenant: tenantParams('acme').properties.tenant, kind, ...replacement }, {
+export const markChange = Type.Object({
+  tenant: Type.String({ description: 'Name of the tenant.', examples: ['acme'], limits: tenantNameLimits }),
+  kind,
+  ...replacement,
+}, {
   additionalProperties: false,
   description: 'Replaces the mark of the tenant with this name in the same step, also if the request starts a rollout. ' +
     'A proposal replaces it when it is approved. A dry run ignores it. See `PUT /tenants/{tenant}/marks/{kind}`.',
@@ -31,7 +36,7 @@ export const markChange = Type.Object({ tenant: tenantParams('acme').properties.
 const version = Type.Integer({ minimum: 0, description: 'Counts the replacements of the mark.' })
 const params = Type.Object({ ...tenantParams('no-such-tenant').properties, kind })
 const querystring = Type.Object({}, { additionalProperties: false })
-const requirements = 'Requires cluster version 4. Returns 404 if an id names no tenant.'
+const requirements = 'Requires cluster version 4. Returns 404 for an unknown id, and for a name that no tenant can have.'
 
 async function marks (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
@@ -87,7 +92,7 @@ async function marks (instance: FastifyInstance): Promise<void> {
   function nameOf (reference: string): string {
     checkFault(validateReference(reference), 'tenant')
     assertClusterVersion(database, 4)
-    return isDecimal(reference) ? database.catalog.existingTenant(reference).name : reference
+    return validateTenantName(reference) === null ? reference : database.catalog.existingTenant(reference).name
   }
 }
 

@@ -131,10 +131,7 @@ async function writes (app: FastifyInstance): Promise<void> {
     const access = app.access.of(request)
     const dryRunRights = allowsReaders ? rightsOf(access) : null
     assertPermissions(access, { compare, then, else: otherwise ?? [], role }, at, dryRunRights)
-    if (mark !== undefined) {
-      checkFault(validateTenantName(mark.tenant), '/mark/tenant')
-      access.assert(role, mark.tenant, '/mark')
-    }
+    if (mark !== undefined) access.assert(role, mark.tenant, '/mark')
     if (!supportsConditions) rejectConditions(request)
     const { isLow, freeBytes, neededBytes } = app.diskSpace
     if (isLow) throw new Problem('DISK_FULL', { freeBytes, neededBytes })

@@ -12,6 +12,8 @@ export function eraseRoute (instance: FastifyInstance): void {
 
   app.delete('/proposals/:id', {
     config: { role: 'admin' },
+    // This path belongs to another route, which has no such method.
+    onRequest: (request, reply, done) => String(request.params.id) === 'events' ? reply.callNotFound() : done(),
     schema: {
       operationId: 'eraseProposal',
       summary: 'Erase the values of a proposal',
