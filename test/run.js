@@ -21,8 +21,8 @@ Runs all tests, or the tests in the given files and folders. Keeps logs and timi
 
 Suites, which test/runner/suites.js defines (default: all):
   --quick          the tests of "npm test"; they find no other programs, and a skipped test fails
-  --slow           faults, simulation, the last upgrade, the client contract and one pass through the console
-  --ecosystem      other people's programs, terminals, the manual, packages, older releases and Kubernetes
+  --slow           faults, simulation and the client contract
+  --ecosystem      other people's programs, terminals, the console, the manual, packages, upgrades and Kubernetes
 
 Options:
   --failed         run only the files whose last run has failed

@@ -39,7 +39,7 @@ class Run {
   /** The last receipt of each user, and the text of its outcome. Anyone with a receipt may read this outcome. */
   readonly #receipts = new Map<User, { id: string, text: string }>()
   /** The names of the tenants of each proposal, and all its words. */
-  readonly #proposals: Array<{ tenants: string[], secrets: string[] }> = []
+  readonly #proposals: Array<{ tenants: string[], secrets: string[], message?: string }> = []
 
   constructor (t: Test, url: string, seed: number) {
     this.#url = url
@@ -105,6 +105,7 @@ class Run {
       Object.assign(values, { propose: undefined, approve: undefined, audit: false })
       Object.assign(values, users[user], { name: route.path === '/tokens' ? `t${this.#secrets}` : user, admin: false, metrics: false })
     }
+    if (route.operation.operationId === 'replaceMark') values.ifVersion = 0
     if (route.path === '/leases') Object.assign(values, { ttlSeconds: 3600, after: undefined })
     if (route.path.startsWith('/leases/')) values.id = await this.#leaseWithKey(user, values)
     const isAboutProposal = /^\/(proposals|rollouts)\/\{id\}/.test(route.path)
@@ -141,6 +142,11 @@ class Run {
     if (isAboutProposal) await this.#send('admin', { method: 'POST', url: `/rollouts/${values.id}/abort`, body: {} })
     const visible = this.#proposals.filter(({ tenants }) => tenants.every((name) => covers(users[user].read, name)))
     allowed.push(new Set(visible.flatMap(({ secrets }) => secrets)))
+    // The message of a rollout is for the readers of each changed tenant, like that of its last write.
+    if (route.operation.operationId === 'listTenantRollouts') {
+      const reaching = this.#proposals.filter(({ tenants }) => tenants.some((name) => covers(users[user].read, name)))
+      allowed.push(new Set(reaching.flatMap(({ message }) => message ?? [])))
+    }
     const context = `${user}: ${JSON.stringify(request)}\n${text}`
     assert.ok(response.status < 500, context)
     assert.deepEqual(secretsIn(text).filter((secret) => !allowed.some((set) => set.has(secret))), [], `leak to ${context}`)
@@ -185,7 +191,7 @@ class Run {
 
   async #remember (id: number): Promise<void> {
     const { body, text } = await this.#send('admin', { method: 'GET', url: `/proposals/${id}` })
-    this.#proposals.push({ tenants: body.tenants, secrets: secretsIn(text) })
+    this.#proposals.push({ tenants: body.tenants, secrets: secretsIn(text), message: body.message })
   }
 
   /** Returns a lease of the user. It has a key if the user may write the key. */

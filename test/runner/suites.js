@@ -54,12 +54,11 @@ const exceptions = {
   'test/crash': ['atomic-batches'],
 }
 
-/** Slow files that need Linux, root access, a program that causes a fault, a browser or the last release. */
+/** Slow files that need Linux, root access, or a program that causes a fault. */
 const dependent = {
   'test/api': ['errors'],
   'test/app': ['main', 'serve'],
   'test/backup': ['existing-file', 'interruptions'],
-  'test/console': ['console'],
   'test/delivery': ['run-signals', 'run-wrappers', 'sync-changed-files', 'sync-files'],
   'test/expiry': ['faults'],
   'test/proposals': ['lost-lock'],
@@ -70,7 +69,6 @@ const dependent = {
   'test/tls': ['faults'],
   'test/transfer': ['atomic'],
   'test/tree': ['export', 'git-model'],
-  'test/upgrade': ['previous-release'],
 }
 
 /** Slow files with faults, large data or many processes. */
@@ -104,8 +102,8 @@ const long = {
 
 /** Long files for which `.ci/run` has no time. It has shorter tests of their features. */
 const overflow = {
-  'clients/contract': ['processes', 'responses'],
-  'test/cluster': ['restart'],
+  'clients/contract': ['files', 'processes', 'responses'],
+  'test/cluster': ['many-readers', 'restart'],
   'test/transfer': ['load'],
 }
 
