@@ -100,7 +100,7 @@ function warningsOf ({ warnings }: CheckedPlan): string[] {
   return findingSentences(warnings).map((sentence) => `Warning: ${sentence}`)
 }
 
-/** A collection that only the cluster has is no news: a temporary value leaves one behind, and its keys are listed. */
+/** Omits the collections that only the cluster has. A temporary value leaves one behind, and keys are listed anyway. */
 export function reportedHeld (held: HeldChange[]): HeldChange[] {
   return held.filter(({ change, reason }) => change.type !== 'collection-delete' || reason !== 'unseen')
 }

@@ -31,7 +31,7 @@ export class Merge {
     this.#overwritten = overwritten
   }
 
-  /** Returns true if the folder has no news about an item. */
+  /** Returns true if the folder has the same content for an item as the mark. */
   isUnchangedInFolder (item: ItemName): boolean {
     return !this.#folderWins(item) && this.#entryOf(item)[0] === hashIn(this.#folder.tree, item)
   }

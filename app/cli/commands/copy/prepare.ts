@@ -119,7 +119,7 @@ async function compare (
   const deletes = options.delete === true
   const parents = current.size === 0 ? await missingParents(send, top) : []
   const pending: Pending[] = []
-  // With a mark, the folder also has an opinion about a key that it has just lost.
+  // With a mark, a commit that removes a key contradicts its rollout, also without `--delete`.
   const hasMark = checkout !== null && marking!.entries !== null
   for (const each of listed) {
     const isLeftAlone = (change: Change): boolean => hasMark && each.state !== 'open' && merge.isUnchangedInFolder(change)
