@@ -19,7 +19,7 @@ export class ClientError extends Error {
 }
 
 const callTimeoutMs = 150_000
-const logLinesMax = 30
+const errorLinesMax = 30
 
 /** A process that uses the client library of one language. README.md describes the protocol. */
 export class Adapter {
@@ -35,10 +35,7 @@ export class Adapter {
     this.process = child
     this.ended = once(child, 'close')
     createInterface({ input: child.stdout! }).on('line', (line) => { this.#receive(line) })
-    createInterface({ input: child.stderr! }).on('line', (line) => {
-      this.#log.push(line)
-      if (this.#log.length > logLinesMax) this.#log.shift()
-    })
+    createInterface({ input: child.stderr! }).on('line', (line) => { this.#log.push(line) })
     // A write can fail after the process has ended. The `close` event then rejects the call.
     child.stdin!.on('error', () => {})
     void this.ended.then(() => {
@@ -57,7 +54,7 @@ export class Adapter {
     return adapter
   }
 
-  /** The last lines of standard error. */
+  /** All of standard error. Cases share an adapter, so a limit would let one case push out the lines of another. */
   get log (): string {
     return this.#log.join('\n')
   }
@@ -98,7 +95,7 @@ export class Adapter {
   }
 
   #error (message: string): Error {
-    return new Error([message, ...this.#log].join('\n'))
+    return new Error([message, ...this.#log.slice(-errorLinesMax)].join('\n'))
   }
 
   #receive (line: string): void {
