@@ -38,7 +38,7 @@ if (!existsSync(record) || readFileSync(record, 'utf8') !== digest) {
 // This takes only a tenth of a second.
 await buildConsole('dist/browser')
 
-/** See docs/decisions/0068-packages-are-loaded-when-needed.md. */
+/** Loading the 370 modules of TypeBox one by one would delay each start of a node. */
 function bundleTypeBox () {
   buildSync({
     entryPoints: ['lib/schema-type.ts'],

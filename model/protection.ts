@@ -1,4 +1,4 @@
-/* Protections and freezes restrict the writes that change effective values. See docs/internals/protection.md. */
+/* Protections and freezes restrict the writes that change effective values. See docs/internals/proposals.md. */
 import { Problem } from './problem.ts'
 import type { Party } from './proposal-record.ts'
 import type { Stage, StageRequest } from './rollout.ts'

@@ -1,4 +1,4 @@
-/* A trial gives the values of a rollout to processes that the cluster picks. See docs/internals/trials.md. */
+/* A trial gives the values of a rollout to processes that the cluster picks. See docs/internals/proposals.md. */
 
 /** The part of a rollout that says which processes have its trial. */
 export interface Trial {

@@ -1,4 +1,5 @@
-// Runs after both builds: see docs/decisions/0078-the-node-client-has-two-builds.md.
+// Runs after both builds. Jest and TypeScript with `module: node16` cannot require an ES module, so they get CommonJS.
+// Node.js and bundlers get the ES modules also for `require`, because `instanceof` fails between two loaded builds.
 import { copyFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 
 writeFileSync('dist/cjs/package.json', '{ "type": "commonjs" }\n')

@@ -6,7 +6,7 @@ import type { Recipient } from '../../model/sealed/recipient.ts'
 import { get, url, type ApiError } from './call.ts'
 import type { Place } from './keys.ts'
 
-/** Seals the values of a collection in the browser, and decides which drafts a node may see (docs/decisions/0164). */
+/** Seals the values of a collection in the browser, and decides which drafts a node may see (docs/decisions/0161). */
 export class Sealer {
   readonly recipients: Recipient[]
   readonly #place: Place

@@ -32,7 +32,8 @@ const watchMinMs = 1000
 
 /**
  * Tracks the pods that match the selector, with a watch and periodic lists. Keeps the last known state when the API
- * server fails or returns an implausible list.
+ * server fails or returns an implausible list. The informer of the library would stop after most errors, and accept an
+ * empty list.
  */
 export class Pods {
   readonly #options: PodsOptions

@@ -1,5 +1,5 @@
 /*
- * Shares the four threads of libuv's pool, so that the Raft log always finds a free thread (docs/decisions/0081). Each
+ * Shares the four threads of libuv's pool, so that the Raft log always finds a free thread (docs/decisions/0079). Each
  * call that can occupy a thread for long must go through one of the functions in this file. A job must use only one
  * thread, and must not wait for another job.
  */

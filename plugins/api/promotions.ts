@@ -89,7 +89,7 @@ export const promoted = Type.Object({
   }],
 })
 
-/** The route that copies the values of one tenant to another (docs/decisions/0102). */
+/** The route that copies the values of one tenant to another (docs/decisions/0132). */
 async function promotions (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
   const { database, config } = app

@@ -46,7 +46,7 @@ export const reach = Type.Object({
   }],
 })
 
-/** The route that shows which tenants a change of a shared value would affect (docs/decisions/0103). */
+/** The route that shows which tenants a change of a shared value would affect. */
 async function reachRoute (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
   const { database, config } = app

@@ -3,7 +3,7 @@ import { readChange } from '../../storage/read/history.ts'
 import { readPastChange } from '../../storage/read/past-values.ts'
 import type { Store } from '../../storage/rows/store.ts'
 
-/** The flags of a key are a tag of the change that wrote its value (docs/decisions/0111). */
+/** The flags of a key are a tag of the change that wrote its value, so feeds and backups need no new field. */
 
 export const flagsMax = 2n ** 64n - 1n
 

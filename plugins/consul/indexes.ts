@@ -11,7 +11,11 @@ import { keyPrefixIn } from './paths.ts'
 import type { Scan } from './scan.ts'
 import type { Scope } from './scope.ts'
 
-/** Computes `X-Consul-Index`: the revision at which the selected keys last changed (docs/decisions/0112). */
+/**
+ * Computes `X-Consul-Index`: the revision at which the selected keys last changed. The revision of the database would
+ * make Spring refresh all applications after each write. The newest revision of the values would go back after a
+ * deletion.
+ */
 
 type Tail = FastifyInstance['feed']['tail']
 

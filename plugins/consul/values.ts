@@ -5,7 +5,10 @@ import { textOfValue, valueOfText } from '../../model/json/text-value.ts'
 import { Problem } from '../../model/problem.ts'
 import { nextTurn } from '../../lib/pacing/slices.ts'
 
-/** Converts between the bytes of Consul and JSON values, so that `bytesOf` reverses `dataOf` (docs/decisions/0111). */
+/**
+ * Converts between the bytes of Consul and JSON values, so that `bytesOf` reverses `dataOf`. Clients of Consul compare
+ * what they read with what they wrote, so bytes become JSON only if they come back unchanged.
+ */
 
 export interface ValueLimits {
   depthMax: number

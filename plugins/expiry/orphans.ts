@@ -3,7 +3,7 @@ import type { Database } from '../../storage/database/database.ts'
 import type { Lease } from '../../storage/rows/leases.ts'
 import type { Permissions } from '../auth/rights/permissions.ts'
 
-/** Calls `onOrphan` for each lease that must end because its token (docs/decisions/0145) or its rollout is gone. */
+/** Calls `onOrphan` for each lease that must end because its token (docs/decisions/0106) or its rollout is gone. */
 export async function findOrphans (
   database: Pick<Database, 'leases' | 'proposals'>, permissions: Permissions, onOrphan: (id: string) => void
 ): Promise<void> {

@@ -15,7 +15,7 @@ const tenantBytes = 1000
 const collectionBytes = 500
 
 /**
- * On the leader, limits the memory for tenants, collections and schemas (docs/decisions/0147). They store no creator,
+ * On the leader, limits the memory for tenants, collections and schemas (docs/decisions/0148). They store no creator,
  * so they count for a branch of the tenant tree.
  */
 export function limitCatalog ({ database, raft }: FastifyInstance): void {

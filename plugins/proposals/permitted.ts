@@ -60,7 +60,7 @@ export class Permitted {
       this.#fitsState(action) && this.#hasRole(action) && this.#personalRefusal(action) === null))
   }
 
-  /** True if the caller may learn how all schemas, hooks and quotas answer the write (docs/decisions/0152). */
+  /** True if the caller may learn how all schemas, hooks and quotas answer the write (docs/decisions/0076). */
   get seesChecks (): boolean {
     return (this.roleFor('approve') ?? this.roleFor('renew')) !== undefined
   }

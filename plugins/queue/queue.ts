@@ -54,7 +54,8 @@ const expireIntervalMs = 2000
 
 /**
  * Sends accepted writes to the leader, one at a time and in order. The state machine detects duplicates by their
- * receipt, so a node can send a write again after a crash.
+ * receipt, so a node can send a write again after a crash. Each write with `ack=queue` takes this way, even if a leader
+ * is available, so that it cannot overtake older ones.
  */
 export class Queue {
   readonly #options: QueueOptions

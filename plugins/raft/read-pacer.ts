@@ -5,8 +5,9 @@ const writeTurns = 4
 const readsMin = 8
 
 /**
- * Spreads a backlog of reads over several turns of the event loop (docs/decisions/0128). A write advances by one step
- * in each turn. If each turn served all waiting reads, a write would take several times as long as a read.
+ * Spreads a backlog of reads over several turns of the event loop. A write advances by one step in each turn. If each
+ * turn served all waiting reads, a write would take several times as long as a read. This helps only a single voter:
+ * with several, reads already wait for a quorum, and shorter turns would cause more rounds of heartbeats.
  */
 export class ReadPacer {
   readonly #waiting: Array<() => void> = []

@@ -12,7 +12,10 @@ const crowdedSize = 0.9 * tokensMax
 /** Limits the size of a command. */
 const namesMax = 1000
 
-/** Finds the tokens that the leader should delete (docs/decisions/0147). */
+/**
+ * Finds the tokens that the leader should delete. A search during each refused creation would let one caller stall all
+ * nodes.
+ */
 export class TokenSweeper {
   readonly #database: Pick<Database, 'access' | 'clusterVersion'>
   #nextSearchAt = 0

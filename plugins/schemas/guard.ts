@@ -50,7 +50,7 @@ interface Barrier {
 }
 
 /**
- * The two gates that keep invalid values out (docs/decisions/0101). `checkValues` runs before the hooks, and confirms
+ * The two gates that keep invalid values out (docs/decisions/0100). `checkValues` runs before the hooks, and confirms
  * its result just before the write is proposed. `checkNewSchemas` runs last, when the write holds its locks.
  */
 export class SchemaGuard {

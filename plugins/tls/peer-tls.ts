@@ -20,7 +20,11 @@ export interface PeerClaim {
   host: string | null
 }
 
-/** Mutual TLS between nodes, for incoming and outgoing connections. Only the cluster CA is trusted. */
+/**
+ * Mutual TLS between nodes, for incoming and outgoing connections. Only the cluster CA is trusted. With the CA of
+ * clients, one wrongly issued certificate could read all data, vote and lead. The whole chain in the file is trusted,
+ * because Node.js 20 cannot trust an intermediate certificate alone.
+ */
 export class PeerTls {
   readonly #credentials: Credentials
   readonly #identity: PeerIdentity

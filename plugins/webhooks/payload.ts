@@ -59,7 +59,7 @@ function matchesTenant (hookTenant: string | undefined, { type, tenant, name }: 
 
 /**
  * Returns the operations of ancestors that can change the inherited values of a tenant. An override does not exclude a
- * key, because the value reaches the tenant when the override ends (docs/decisions/0154).
+ * key, because the value reaches the tenant when the override ends (docs/decisions/0098).
  */
 function inheritedOperations (hookTenant: string, write: Write, catalog: Catalog): Set<Operation> {
   const above = [...write.then, ...write.else ?? []].filter(({ tenant, collection }) => (

@@ -5,7 +5,7 @@ import { isSourceOf } from '../../storage/rows/sources.ts'
 import type { Access } from '../auth/rights/caller.ts'
 import type { BoundValue } from '../schemas/bindings.ts'
 
-/** The checks that a dry run makes for a caller who may not make the write (docs/decisions/0152). */
+/** The checks that a dry run makes for a caller who may not make the write (docs/decisions/0076). */
 export class DryRunRights {
   readonly #access: Access
   readonly #catalog: () => Catalog

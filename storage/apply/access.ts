@@ -30,7 +30,7 @@ const formerRootsMax = 16
 
 /**
  * Returns the effects of a change. The node that proposed it has checked the rights of its author. That check is still
- * valid if the epoch is the same (docs/decisions/0107).
+ * valid if the epoch is the same (docs/decisions/0023).
  *
  * @throws Problem ACCESS_CHANGED, AUTH_ALREADY_ENABLED, TOKEN_EXISTS, TOKEN_NOT_FOUND, ACCESS_LIMIT_REACHED
  */

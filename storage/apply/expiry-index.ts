@@ -75,7 +75,7 @@ export function addToIndex (workspace: Workspace, ids: KeyIds, expiry: Expiry): 
 
 /**
  * Stores the first lock that a lease asks for. The lease then keeps its place in the queue, whatever happens to the
- * key or to the name of the tenant (docs/decisions/0138). Call this before the put gets its revision.
+ * key or to the name of the tenant (docs/decisions/0119). Call this before the put gets its revision.
  */
 function recordLock (workspace: Workspace, ids: KeyIds, id: string): void {
   const suffix = `/${id}`

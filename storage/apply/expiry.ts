@@ -101,7 +101,7 @@ function endLeases (workspace: Workspace, ended: string[], notes: Pick<Operation
   })
 }
 
-/** A lease that is no longer renewed keeps its start through all later elections, so it ends (docs/decisions/0116). */
+/** A lease that is no longer renewed keeps its start through all later elections, so it ends (docs/decisions/0115). */
 function recordTermStart (workspace: Workspace): void {
   const { leases, position: { term, expiryClock: clock } } = workspace
   if (leases.termStarts.at(-1)?.term === term) return

@@ -95,7 +95,7 @@ function assertTokenIsValid ({ access }: Workspace, { author, attribution, times
 
 /**
  * Returns the places of the puts that must create their collection, because the tenant only inherits it
- * (docs/decisions/0099). Returns null if there are none.
+ * (docs/decisions/0098). Returns null if there are none.
  */
 function firstOverrides (catalog: Catalog, operations: readonly Operation[]): Set<number> | null {
   let places: Set<number> | null = null

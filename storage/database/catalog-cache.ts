@@ -1,6 +1,6 @@
 /*
- * A file with the tenants, collections and usage of a closed database (docs/decisions/0130). The next start reads it
- * several times faster than the rows.
+ * A file with the tenants, collections and usage of a closed database. The next start reads it several times faster
+ * than the rows. The binding creates two buffers for each row on the main thread, so parallel scans would not help.
  */
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { crc32c } from '@node-rs/crc32'

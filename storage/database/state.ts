@@ -122,7 +122,7 @@ export function incompleteState (access = new AccessRecords()): DatabaseState {
   }
 }
 
-/** Release 0.2.0 trims the history without advancing `indexedSince`, also inside a write (docs/decisions/0140). */
+/** Release 0.2.0 trims the history without advancing `indexedSince`, also inside a write (docs/decisions/0063). */
 async function readOldestState (store: Store, position: Position): Promise<number | null> {
   const { indexedSince, firstRevision, revision } = position
   const trimmed = firstRevision - 1

@@ -1,7 +1,6 @@
 /*
  * Stores 16 consecutive changes in one RocksDB row, called a block, because RocksDB has a high cost per row and does
- * not compress (docs/decisions/0071 and 0124). Blocks are not visible outside the store: reads return a row for each
- * change.
+ * not compress (docs/decisions/0071). Blocks are not visible outside the store: reads return a row for each change.
  *
  * A block starts at a revision that is a multiple of 16, and has the key of its last change. In `tenant_changes`, all
  * its changes belong to one tenant.

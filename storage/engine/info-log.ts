@@ -8,9 +8,9 @@ const bytesMax = 1024 * 1024
 const intervalMs = 5000
 
 /**
- * Limits the size of `LOG`, the diagnostic output of RocksDB (docs/decisions/0083). RocksDB never reopens this file,
- * and does not return to the start of a truncated file. This class therefore unlinks the file of RocksDB, and regularly
- * moves the new text to a file with the same name.
+ * Limits the size of `LOG`, the diagnostic output of RocksDB, which the binding cannot configure. RocksDB never reopens
+ * this file, and does not return to the start of a truncated file. This class therefore unlinks the file of RocksDB,
+ * and regularly moves the new text to a file with the same name.
  */
 export class InfoLog {
   readonly #path: string

@@ -63,7 +63,8 @@ export class PendingValue implements CachedKey, KeyState {
 
 /**
  * A write-back cache for the families `entries` and `tenant_changes` (docs/decisions/0071). These families contain only
- * the newest change of each key, so a change that is soon replaced needs no rows in them.
+ * the newest change of each key, so a change that is soon replaced needs no rows in them. Without it, batches of
+ * recently written keys need almost twice the CPU time.
  *
  * The history always contains all pending values. After a crash, `recoverValues` reads them from there.
  */

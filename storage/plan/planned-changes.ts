@@ -82,7 +82,7 @@ export class PlannedChanges {
 
   /**
    * Creates a deleted collection again. Its tenant gets the recipients of all tenants in `continues`, so this list
-   * omits those whose recipients are meant for another tenant (docs/decisions/0160).
+   * omits those whose recipients are meant for another tenant (docs/decisions/0161).
    *
    * @param isSameTenant false if the tenant only has a name that the tenant of `row` once had
    */

@@ -33,7 +33,7 @@ export interface CatalogHistory {
 
 /**
  * The revisions of the states that must have their schemas, or `all`. Each inverse row contains all schemas of its
- * collection, so the rows of a few hundred changes can fill the heap (docs/decisions/0149).
+ * collection, so the rows of a few hundred changes can fill the heap.
  */
 type SchemasAt = readonly number[] | 'all'
 

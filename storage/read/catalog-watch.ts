@@ -11,7 +11,8 @@ export interface Watched {
 
 /**
  * A read finds its collections in memory, and gets their rows from the store a moment later. This class detects changes
- * to the catalog in between, after which the rows would form a state that has never existed (docs/decisions/0141).
+ * to the catalog in between, after which the rows would form a state that has never existed. A comparison before and
+ * after the read would miss a change that is taken back.
  */
 export class CatalogWatch {
   readonly #running = new Set<{ watched: Watched, isOutdated: boolean }>()

@@ -16,7 +16,7 @@ type Reader = Pick<View, 'get' | 'scanChunks'>
 
 /**
  * Finds the keys that were written between two revisions, without reading the other keys. The caller must check that
- * the history has all changes of these keys (docs/decisions/0126).
+ * the history has all changes of these keys (docs/decisions/0067).
  */
 export class ChangedKeys {
   readonly #store: Reader

@@ -3,7 +3,7 @@ import { auditRecordsMax, type AuditRecord } from '../../model/access.ts'
 /** A full log drops the records of a caller that has more than this many, before it drops those of others. */
 const protectedRecords = auditRecordsMax / 10
 
-/** The ids of the audit records, and the callers for which they count (docs/decisions/0147). */
+/** The ids of the audit records, and the callers for which they count (docs/decisions/0148). */
 export class AuditIndex {
   /** The id of the newest record, or 0. */
   lastId = 0

@@ -25,7 +25,7 @@ const inverseRows = catalogRevisionRange(0, Number.MAX_SAFE_INTEGER)
 
 /**
  * Lists the changes to the catalog in the history, so that a query reads only the inverse rows of its own tenants
- * (docs/decisions/0131). Creations are not listed, because an id is the revision of the creation.
+ * (docs/decisions/0067). Creations are not listed, because an id is the revision of the creation.
  */
 export class InverseIndex {
   readonly content: InverseIndexContent

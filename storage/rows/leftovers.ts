@@ -1,6 +1,6 @@
 /*
  * A leftover is the change of a key that is still in `tenant_changes` after the deletion of its collection
- * (docs/decisions/0171). Every reader of this family must skip leftovers.
+ * (docs/decisions/0079). Every reader of this family must skip leftovers.
  */
 import { BinaryWriter, readU64 } from '../../lib/binary.ts'
 import type { Catalog } from './catalog.ts'

@@ -25,7 +25,7 @@ export interface Position {
   hasUsage: boolean
   /**
    * The oldest revision at which values can be read through the indexes of the history. It is the end of an atomic
-   * write (docs/decisions/0140), and can differ between nodes. Null if the indexes are missing, for example after an
+   * write (docs/decisions/0063), and can differ between nodes. Null if the indexes are missing, for example after an
    * upgrade.
    */
   indexedSince: number | null

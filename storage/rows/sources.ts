@@ -9,7 +9,7 @@ export interface Source {
 
 /**
  * The rule of inheritance: a tenant gets values from its own collections, and from the shared ones of its ancestors.
- * A ring also gets everything that its parent gets (docs/decisions/0158).
+ * A ring also gets everything that its parent gets (docs/decisions/0157).
  *
  * @param reader null for a tenant that does not exist
  * @param collection belongs to the reader or to one of its ancestors

@@ -39,7 +39,7 @@ export async function countChildren (send: StreamCall, scope: Scope, revision: n
 }
 
 /**
- * Returns true if the scope had no change in a gap (docs/decisions/0137). The only change that leaves no trace is a
+ * Returns true if the scope had no change in a gap (docs/decisions/0063). The only change that leaves no trace is a
  * descendant that was created and deleted in the gap.
  *
  * @throws RejectedError REVISION_TRIMMED if the gap has grown; ExplainedError if no node responds

@@ -14,7 +14,8 @@ export interface Exit {
 export interface ProgramOptions {
   /**
    * At a terminal, the program stays in the process group of this process, so that it can open /dev/tty. Otherwise, it
-   * has its own session, which identifies its processes more reliably. See docs/decisions/0134.
+   * has its own session, which identifies its processes more reliably. Node.js cannot create a process group without a
+   * session, and a new session has no terminal.
    */
   sharesTerminal?: boolean
 }

@@ -9,7 +9,8 @@ let mark: string | undefined
 
 /**
  * Makes a stream escape all control characters if it is a terminal, except those from `control` and `styled`. Pipes and
- * files get the exact data. See docs/decisions/0097.
+ * files get the exact data. Data could otherwise hide a line of a diff, or write to the clipboard. The stream does this
+ * for all commands, so that none can forget it.
  */
 export function guardTerminal (stream: WriteStream): void {
   if (!stream.isTTY) return

@@ -10,7 +10,8 @@ const timeoutMs = 30_000
 
 /**
  * Loads a comparison, and loads it again after each change of its data. Polls the feeds of the columns, because a
- * browser opens at most six connections to a node. The last comparison stays until the next one has been loaded.
+ * browser opens at most six connections to a node. Applying the changes would need a second implementation of
+ * inheritance. The last comparison stays until the next one has been loaded.
  */
 export function useComparison (selection: Selection): Loaded<Comparison> {
   const [state, setState] = useState<{ value?: Comparison, error?: Error }>({})

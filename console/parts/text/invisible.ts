@@ -1,4 +1,7 @@
-/** Shows characters that would otherwise hide or reorder text as markers such as `<U+202E>`. */
+/**
+ * Shows characters that would otherwise hide or reorder text as markers such as `<U+202E>`. The editor is a plain text
+ * field with the same markers, because an editor library would be larger than the whole console.
+ */
 import { Fragment, h, options, type ComponentChildren } from 'preact'
 import { invisible } from '../../../lib/escape-controls.ts'
 

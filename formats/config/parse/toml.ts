@@ -3,7 +3,8 @@ import { LineError } from './line-error.ts'
 import type { Members, Tree } from './tree.ts'
 
 /**
- * Reads a TOML file. Dates and times become strings.
+ * Reads a TOML file. Dates and times become strings. This parser returns the source text of numbers, which others
+ * round.
  *
  * @throws LineError
  */

@@ -43,7 +43,7 @@ const params = Type.Object({
   name: Type.String({ pattern: recipientNamePattern.source, description: 'Name of the recipient.', examples: [missing] }),
 })
 
-/** Routes for the public keys for which writers seal values (docs/decisions/0160). */
+/** Routes for the public keys for which writers seal values (docs/decisions/0161). */
 export function recipientRoutes (instance: FastifyInstance): void {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
   const { access, database, raft } = app

@@ -27,7 +27,7 @@ export interface InheritedQuery extends PageSize {
 }
 
 /**
- * Reads the changes of ancestors that have reached a tenant, newest first (docs/decisions/0154). Returns null if the
+ * Reads the changes of ancestors that have reached a tenant, newest first (docs/decisions/0098). Returns null if the
  * tenant does not exist, or if the history knows of no collection that it has inherited.
  */
 export async function readInheritedPage (database: CachedDatabase, query: InheritedQuery): Promise<HistoryPage | null> {

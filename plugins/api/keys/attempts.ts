@@ -8,7 +8,7 @@ type Idempotency = NonNullable<WriteDraft['idempotency']>
 /**
  * The idempotency keys of the attempts of one patch. The database stores a conflict under the key of its attempt, so
  * the next attempt needs another key. This key follows from the stored conflict. All retries of a request therefore use
- * the same sequence of keys, on any node, and only the last key can succeed (docs/decisions/0094).
+ * the same sequence of keys, on any node, and only the last key can succeed (docs/decisions/0042).
  */
 export class Attempts {
   readonly #app: Pick<FastifyInstance, 'database' | 'raft'>

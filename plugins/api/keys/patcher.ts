@@ -31,7 +31,7 @@ const smallBytesMax = 64 * 1024
 
 /**
  * Reads a value, applies a patch, and proposes a put on the condition that the key is unchanged. Starts again if
- * another write was faster (docs/decisions/0094).
+ * another write was faster (docs/decisions/0042).
  */
 export class Patcher {
   readonly #app: FastifyInstance

@@ -26,7 +26,7 @@ const textHeaders = {
   'content-type': 'text/plain; charset=utf-8', 'x-content-type-options': 'nosniff', 'content-security-policy': "default-src 'none'; sandbox",
 }
 
-/** Routes that read and write a JSON string as plain text. They have their own URL (docs/decisions/0095). */
+/** Routes that read and write a JSON string as plain text. They have their own URL (docs/decisions/0005). */
 async function textRoutes (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
   useRawBodies(instance, ['text/plain'])

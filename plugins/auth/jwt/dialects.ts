@@ -1,4 +1,4 @@
-/** The differences between identity providers that need no setting (docs/decisions/0142). */
+/** The differences between identity providers that need no setting (docs/decisions/0110). */
 
 import type { ServerMetadata } from 'openid-client'
 

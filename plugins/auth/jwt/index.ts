@@ -19,7 +19,7 @@ const refreshIntervalMs = 60_000
 /** Log records about rejected tokens, in a burst and per minute. */
 const rejectionLogsMax = 30
 
-/** Accepts the JWTs of the issuers in the database (docs/decisions/0109). */
+/** Accepts the JWTs of the issuers in the database (docs/decisions/0110). */
 async function jwt (app: FastifyInstance): Promise<void> {
   const { access, database, log } = app
   const { permissions } = access

@@ -1,6 +1,6 @@
 /*
  * Some issuers keep claims out of the ID token. The node that finishes a sign-in reads them from the userinfo endpoint,
- * and appends them to the token with a signature: `ID_TOKEN~CLAIMS.SIGNATURE` (docs/decisions/0143).
+ * and appends them to the token with a signature: `ID_TOKEN~CLAIMS.SIGNATURE` (docs/decisions/0110).
  */
 
 import { createHmac, timingSafeEqual } from 'node:crypto'

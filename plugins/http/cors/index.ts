@@ -26,7 +26,10 @@ const exposedHeaders = [
  */
 const preflightSeconds = 600
 
-/** Lets web pages of other origins use the API (CORS). Responds to preflight requests, which have no credentials. */
+/**
+ * Lets web pages of other origins use the API (CORS). Responds to preflight requests, which have no credentials.
+ * `@fastify/cors` would add a route for `OPTIONS *`, which turns 404 into 405.
+ */
 async function cors (app: FastifyInstance): Promise<void> {
   const origins = new Set(originsOf(app.config.allowedOrigins))
   const isAllowed = ({ headers }: FastifyRequest): boolean => origins.has(headers.origin ?? '')

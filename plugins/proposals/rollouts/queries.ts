@@ -27,7 +27,7 @@ export function queryFor (catalog: Catalog, tenants: number[], event: ProposalEv
   return { ...scopeOf(catalog, tenants), ...write, bakeMs: 0, watchedMs: 0 }
 }
 
-/** A stage in doubt does not pass (docs/decisions/0165). */
+/** A stage in doubt does not pass (docs/decisions/0182). */
 export function endsStage ({ result, cause }: Verdict): boolean {
   return result === 'bad' || cause === 'doubt'
 }

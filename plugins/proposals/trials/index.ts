@@ -17,7 +17,7 @@ declare module 'fastify' {
   }
 }
 
-/** Knows which processes a rollout reaches, and gives the picked ones its values. See docs/internals/trials.md. */
+/** Knows which processes a rollout reaches, and gives the picked ones its values. See docs/internals/proposals.md. */
 async function trials (app: FastifyInstance): Promise<void> {
   const { consumers: { members }, database, raft } = app
   const effects = new Effects(database)

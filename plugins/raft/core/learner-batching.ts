@@ -3,7 +3,8 @@ import type { RaftState } from './state.ts'
 
 /*
  * No commit waits for a learner. When the leader has used its `learnerAppendsMax`, learners therefore get all new
- * entries in one append, in place of the next heartbeat. To Raft, this is only a slow network. See docs/decisions/0173.
+ * entries in one append, in place of the next heartbeat. To Raft, this is only a slow network. A fixed delay would
+ * instead slow down the usual case, a single change.
  */
 
 /** A learner counts as busy for this many ticks after a request. */

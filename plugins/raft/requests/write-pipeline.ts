@@ -8,7 +8,7 @@ import type { WriteTimer } from './write-timer.ts'
 
 /**
  * The gates in their order, and the phases to which their times count. Hooks come before locks, so that a slow hook
- * holds no locks (docs/decisions/0043).
+ * holds no locks (docs/decisions/0042).
  */
 const timedPhases = {
   schemas: 'hooks', hooks: 'hooks', locks: 'locks', 'new-schemas': 'locks', catalog: 'locks', uncommitted: 'locks',

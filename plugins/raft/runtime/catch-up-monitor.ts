@@ -12,7 +12,7 @@ const intervalMs = 1000
 /**
  * Detects whether this node is up to date. The node counts as behind when it starts, and when a read barrier times out.
  * The node counts as up to date when a read barrier succeeds within half of the timeout. Two different limits prevent
- * frequent changes between the two states.
+ * frequent changes between the two states. A limit in log entries would depend on the write rate.
  */
 export class CatchUpMonitor {
   readonly #options: CatchUpMonitorOptions

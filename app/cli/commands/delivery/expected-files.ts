@@ -1,7 +1,10 @@
 import { readFile, stat } from 'node:fs/promises'
 import { stampOf, statIfEqual, type Destination, type Files } from './destination.ts'
 
-/** The files are compared at this interval. Many files get more, so that it takes a hundredth of the time. */
+/**
+ * The files are compared at this interval. Many files get more, so that it takes a hundredth of the time. `fs.watch`
+ * would lose a removed folder, and miss changes on network file systems.
+ */
 const intervalMsMin = 1000
 const intervalMsMax = 30_000
 

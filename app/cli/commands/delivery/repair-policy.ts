@@ -14,7 +14,12 @@ const fightMs = 300_000
 const reactionsMin = 3
 const reactionMs = 10_000
 
-/** Takes a change that returns for the work of a program. Times are in milliseconds. See docs/decisions/0136. */
+/**
+ * Takes a change that returns for the work of a program. Times are in milliseconds.
+ *
+ * The file system does not say who has changed a file, and scripts and services do so on purpose. A successful repair
+ * causes no rejection, because an edit on one machine would otherwise undo a correct write.
+ */
 export class RepairPolicy {
   #repairs = { count: 0, at: -Infinity, keptAllWords: false }
   #reactions = 0

@@ -32,7 +32,8 @@ const readerMs = 100
  *     ..changewell -> ..changewell.5f1c0e9a
  *     ..changewell-previous -> the last good version, until `keep` or `undo`
  *
- * A version is a second path to each file, so its subfolders have the access of the visible ones.
+ * A version is a second path to each file, so its subfolders have the access of the visible ones. A rename for each
+ * file would show half a write. Replacing the whole folder would fail for a mount point.
  */
 export class SyncedFolder implements Destination {
   readonly #folder: string

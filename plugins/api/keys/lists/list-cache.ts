@@ -34,7 +34,7 @@ class Copy {
 }
 
 /**
- * Keeps often listed collections in memory, as sorted JSON texts (docs/decisions/0120). A copy changes in the same
+ * Keeps often listed collections in memory, as sorted JSON texts (docs/decisions/0071). A copy changes in the same
  * step as the database, so it always has the revision of the database. The cache contains no names of tenants and
  * collections, and nothing that depends on the caller.
  */
