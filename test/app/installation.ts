@@ -37,7 +37,7 @@ export async function checkNode (t: Test, command: string): Promise<void> {
   const page = async (path: string): Promise<string> => (await fetch(`${url}/${path}`, { headers: { accept: 'text/html' } })).text()
   const [script] = /console\/main-\w+\.js/.exec(await page(''))!
   t.equal((await fetch(`${url}/${script}`)).status, 200, 'serves the console')
-  t.match(await page('docs/operating/running-a-node'), /Supported systems/)
+  t.match(await page('docs/operating/cluster'), /Supported systems/)
   t.match(await page('documentation'), /<title>/)
   t.strictSame(readdirSync(cwd), ['data'])
   child.kill('SIGTERM')

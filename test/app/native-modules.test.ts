@@ -72,7 +72,7 @@ test('explains an installation that was copied from another platform', async (t)
 })
 
 test('requires no newer Linux libraries than the documentation states', async (t) => {
-  const page = readFileSync(join(project, 'docs/operating/running-a-node.md'), 'utf8')
+  const page = readFileSync(join(project, 'docs/operating/cluster.md'), 'utf8')
   for (const arch of ['x64', 'arm64']) {
     const binary = readFileSync(join(project, `node_modules/rocksdb-native/prebuilds/linux-${arch}/rocksdb-native.node`), 'latin1')
     const newest = (pattern: RegExp): number => (

@@ -14,7 +14,7 @@ import { tempDir } from '../support/temp-dir.ts'
 import { blocksOf } from './code.ts'
 
 const { node, whoami } = await startJwtNode(t)
-const recipes = await blocksOf('docs/operating/identity-providers.md', 'sh')
+const recipes = await blocksOf('docs/operating/single-sign-on.md', 'sh')
 const directory = tempDir(t)
 writeFileSync(join(directory, 'client-secret'), clientSecret)
 

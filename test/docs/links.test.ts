@@ -67,7 +67,7 @@ test('the documentation lists all metrics of a node, and no others', async (t) =
   const { app } = await startNode(t)
   const { body } = await app.inject('/metrics')
   const served = [...body.matchAll(/^# TYPE (changewell_\w+) (\w+)$/gm)].map(([, name, kind]) => `${name} ${kind}`)
-  const page = texts.get('docs/operating/health-and-metrics.md')!
+  const page = texts.get('docs/reference/metrics.md')!
   const described = [...page.matchAll(/^\| `(changewell_\w+)` \| (\w+) \|/gm)].map(([, name, kind]) => `${name} ${kind}`)
   t.strictSame(described.sort(), served.sort())
 })

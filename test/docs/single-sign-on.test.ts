@@ -22,7 +22,9 @@ const settings = { CHANGEWELL_URL: node.url, CHANGEWELL_TOKEN: tokenOf('root') }
 
 test('the commands of the page give rights to people, CI jobs and pods', async (t) => {
   writeFileSync(join(directory, 'client-secret'), 'secret\n')
-  const commands = (await blocksOf('docs/operating/single-sign-on.md', 'sh')).join('')
+  // identity-providers.test.ts runs the other blocks, which need a mock of their provider.
+  const commands = (await blocksOf('docs/operating/single-sign-on.md', 'sh'))
+    .filter((block) => !block.includes('$client_id')).join('')
     .replace('https://login.example.com', corp.url)
     .replace('https://token.actions.githubusercontent.com', github.url)
     .replace('https://gitlab.example.com', gitlab.url)
@@ -39,7 +41,7 @@ test('the commands of the page give rights to people, CI jobs and pods', async (
     [corp.sign({ email: 'ann@example.com', email_verified: true, groups: ['payments'] }), { identity: 'corp:ann@example.com', write: ['acme/staging'], admin: true }],
     [github.sign({ sub: 'repo:acme@17/shop@42:ref:refs/heads/main' }), { write: ['acme/staging'] }],
     [github.sign({ sub: 'repo:acme@17/shop@42:pull_request' }), { code: 'FORBIDDEN' }],
-    [gitlab.sign({ project_path: 'acme/shop' }), { read: ['acme'] }],
+    [gitlab.sign({ project_id: '42' }), { read: ['acme'] }],
     [pods.sign({ sub: 'system:serviceaccount:shop:checkout', 'kubernetes.io': { namespace: 'shop' } }), { read: ['acme/common', 'acme/shop'] }],
   ]
   for (const [token, wanted] of callers) matches(t, (await whoami(await token)).body, wanted)
@@ -55,7 +57,7 @@ test('issuers reads keys as PEM, explains an issuer that is down, and deletes an
   gitlab.isDown = true
   matches(t, await issuers('set', 'down', gitlab.url, '--audience', 'a'), { code: 0, stderr: /is saved, but the node cannot load its keys: .* 503/ })
   matches(t, await issuers('delete', 'pem'), { code: 0, stdout: 'deleted the issuer pem\n' })
-  matches(t, await issuers(), { stdout: /^corp\t.*\ndown\t.*\t0 \(.* 503\)\ngithub\t.*\ngitlab\t.*\nprod\t.*\n$/ })
+  matches(t, await issuers(), { stdout: /^corp\t.*\ndown\t.*\t0 \(.* 503\)\ngithub\t.*\ngitlab-ci\t.*\nprod\t.*\n$/ })
 })
 
 test('watch continues through the expiry of the token in its file, and ends with a fixed token', async (t) => {

@@ -22,7 +22,7 @@ const skip = without('nginx')
  * @param directives additional directives for the `http` block
  */
 async function startDocumentedNginx (t: Test, nodeUrl: string, directives = ''): Promise<string> {
-  const page = await readFile(join(project, 'docs/operating/proxies.md'), 'utf8')
+  const page = await readFile(join(project, 'docs/operating/cluster.md'), 'utf8')
   const config = /```nginx\n(.*?)```/s.exec(page)![1]!
   const url = await startNginx(t, (port) => directives + config
     .replace(/( *server 10\.0\.0\.\d:9000;\n)+/, `server ${new URL(nodeUrl).host};\n`)

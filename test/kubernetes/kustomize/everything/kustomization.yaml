@@ -1,4 +1,4 @@
-# The example from docs/operating/kubernetes.md with all compatible components.
+# The manifests with all compatible components.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: kustomized
@@ -14,7 +14,7 @@ components:
 images:
   - name: changewell
     newName: registry.example.org/changewell
-    newTag: 0.4.0
+    newTag: 1.2.3
 patches:
   - target:
       kind: ServiceMonitor
