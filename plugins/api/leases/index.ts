@@ -94,7 +94,7 @@ async function leases (instance: FastifyInstance): Promise<void> {
       summary: 'Create a lease',
       description: 'Creates a lease that belongs to the caller. When the lease ends, one write deletes all keys that were written with its id. ' +
         `Requires the role \`write\` on any tenant. A cluster can have ${leasesMax} leases, and a lease ${leaseKeysMax} keys. ` +
-        'One caller and its tokens can take nine tenths of the leases. In the last tenth, a caller gets `LEASE_LIMIT_REACHED` unless it has fewer leases than are free. ' +
+        'Above this number, a reserve of another quarter serves callers that have fewer leases than are free in it. Others get `LEASE_LIMIT_REACHED`. ' +
         'A lease ends when its token is revoked.',
       tags,
       querystring: noQuery,
