@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { test } from 'tap'
 import { objectsIn } from '../deploy/objects.ts'
-import { codeOf } from '../docs/code.ts'
+import { blocksOf } from '../docs/code.ts'
 import { program } from '../support/build.ts'
 import { containing, matches } from '../support/matches.ts'
 import { project } from '../support/project.ts'
@@ -17,7 +17,7 @@ const execute = promisify(execFile)
 test('the script with curl applies and confirms changes', { skip: without('curl') }, async (t) => {
   const site = await Site.start(t)
   await site.write({ shared: 'default' }, 'acme')
-  const script = (await codeOf('docs/start/other-languages.md', 'sh')).replace('http://localhost:9000', site.node.url)
+  const script = (await blocksOf('docs/operating/run.md', 'sh')).at(-1)!.replace('http://localhost:9000', site.node.url)
   const child = spawn('sh', ['-c', script], { cwd: site.folder, detached: true, stdio: 'ignore' })
   t.teardown(() => process.kill(-child.pid!, 'SIGKILL'))
   await waitFor(async () => (await site.consumers()).length === 1, 'the consumer', 60)

@@ -56,6 +56,22 @@ const rejectedWrite = [
   })}'`,
 ]
 
+const shortTimeout = [
+  'for name in acme acme/production acme/production/checkout; do changewell tenants create $name; done',
+  'changewell collections create acme/env && changewell collections share acme/env',
+  'changewell put acme/env TIMEOUT_MS 250',
+  "changewell put acme/env TIMEOUT_MS 25 -m 'Answer faster'",
+  'changewell protect acme/production --stages 5%:10m',
+]
+
+const packageAndGit = [
+  `mkdir -p lib/node_modules && ln -s '${project}' lib/node_modules/changewell`,
+  'export npm_config_prefix=$PWD npm_config_update_notifier=false npm_config_progress=false',
+  'git config --global user.name Ann && git config --global user.email ann@example.com',
+]
+
+const settingsCollection = ['changewell tenants create acme', 'changewell collections create acme/settings']
+
 interface Page {
   path: string
   tokens: string[]
@@ -71,16 +87,14 @@ interface Page {
 
 /** The tutorial needs two users. The other pages use a node without authentication. */
 const pages: Page[] = [
-  { path: 'docs/concepts/data-model.md', tokens: [], section: 'Text values' },
-  { path: 'docs/concepts/expiry.md', tokens: [] },
+  { path: 'docs/concepts/data-model.md', tokens: [], setup: settingsCollection },
+  { path: 'docs/concepts/expiry.md', tokens: [], setup: settingsCollection },
   { path: 'docs/concepts/inheritance.md', tokens: [] },
-  { path: 'docs/concepts/promotions.md', tokens: [] },
   { path: 'docs/concepts/schemas.md', tokens: [] },
-  { path: 'docs/concepts/writes.md', tokens: [], section: 'Patches' },
+  { path: 'docs/concepts/writes.md', tokens: [], setup: settingsCollection },
   { path: 'docs/operating/access.md', tokens: [] },
   { path: 'docs/operating/command-line.md', tokens: [] },
-  { path: 'docs/operating/old-value.md', tokens: [], setup: rejectedWrite },
-  { path: 'docs/start/environments.md', tokens: [] },
+  { path: 'docs/operating/troubleshooting.md', tokens: [], setup: rejectedWrite },
   { path: 'docs/operating/secrets.md', tokens: [], end: 'Remove a secret that was stored by mistake' },
   {
     path: 'docs/operating/secrets.md',
@@ -88,16 +102,15 @@ const pages: Page[] = [
     section: 'Remove a secret that was stored by mistake',
     setup: ['export CHANGEWELL_TOKEN=$(changewell auth enable)'],
   },
-  { path: 'docs/start/roll-out.md', tokens: [] },
+  { path: 'docs/operating/delivery.md', tokens: [] },
   {
-    path: 'docs/start/staged-rollouts.md', tokens: [], needs: ['prometheus'], saved: ['app.mjs', 'prometheus.yml'], ports: [8081, 8082, 9090],
+    path: 'docs/concepts/rollouts.md', tokens: [], needs: ['prometheus'], saved: ['app.mjs', 'prometheus.yml'], ports: [8081, 8082, 9090],
   },
   { path: 'docs/start/getting-started.md', tokens: [] },
   { path: 'docs/start/git.md', tokens: [] },
-  { path: 'docs/start/incident.md', tokens: [] },
+  { path: 'docs/start/incident.md', tokens: [], setup: shortTimeout },
   { path: 'docs/start/locks.md', tokens: [] },
-  { path: 'docs/start/many-services.md', tokens: [] },
-  { path: 'docs/start/protect-production.md', tokens: [] },
+  { path: 'docs/start/many-services.md', tokens: [], setup: packageAndGit, saved: ['app.mjs'] },
   { path: 'docs/concepts/proposals.md', tokens: [] },
   { path: 'docs/start/undo.md', tokens: ['ann', 'bob'] },
 ]

@@ -1,7 +1,7 @@
 import { test } from 'tap'
 import { keysPath, startNodeWithCollection, type ApiResponse, type TestNode } from '../support/node.ts'
 
-/** Checks the anomalies that docs/concepts/locks.md describes. */
+/** Checks the anomalies that conditions prevent (docs/concepts/writes.md). */
 
 const at = (key: string) => ({ tenant: 'acme', collection: 'settings', key })
 const path = (key: string) => `${keysPath}/${key}`

@@ -26,7 +26,7 @@ export const springBootJars = {
 const micronautParent = dependency('parent', 'io.micronaut.platform', 'micronaut-parent', '<version>4.10.8</version>')
 const micronautProcessor = dependency('dependency', 'io.micronaut', 'micronaut-inject-java', '')
 // Removes the dependency on the client, because the test compiles the client from its sources.
-const micronaut = (await codeOf('docs/clients/micronaut.md', 'xml')).replace(/^<dependency>\s+<groupId>io\.changewell.*?<\/dependency>/s, '')
+const micronaut = (await codeOf('docs/clients/frameworks.md', 'xml')).replace(/^<dependency>\s+<groupId>io\.changewell.*?<\/dependency>/s, '')
 
 export const micronautJars = jars('java-micronaut', micronautParent, micronaut + micronautProcessor)
 

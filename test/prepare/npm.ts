@@ -1,13 +1,12 @@
-import { blocksOf, codeOf } from '../docs/code.ts'
+import { blocksOf } from '../docs/code.ts'
 import { Preparation, shell } from './preparation.ts'
 
 /** npm ignores later versions. This date also pins indirect dependencies, and packages without a version. */
 const publishedBefore = '2026-12-28T00:00:00Z'
 
-const frameworkPages = ['fastify', 'express', 'nestjs'].map((name) => `docs/clients/${name}.md`)
 const [, , installFlagd] = await blocksOf('docs/start/feature-flags.md', 'sh')
 
-export const nodeFrameworks = packages('node-frameworks', await Promise.all(frameworkPages.map((page) => codeOf(page, 'sh'))))
+export const nodeFrameworks = packages('node-frameworks', await blocksOf('docs/clients/frameworks.md', 'sh'))
 
 export const nodeFlagd = packages('node-flagd', [installFlagd!])
 

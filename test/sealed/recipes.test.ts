@@ -7,7 +7,7 @@ import { generalDecrypt } from 'jose'
 import t, { type Test } from 'tap'
 import { javaClasspath, withoutJdk } from '../../clients/contract/java-classes.ts'
 import { buildProgram } from '../../clients/go/test/build-program.ts'
-import { openReplica, type Replica } from '../../clients/node/src/index.ts'
+import { connect, type ConnectOptions, type Replica } from '../../clients/node/src/index.ts'
 import { python, pythonEnv, withoutPythonTools } from '../../clients/python/test/tools.ts'
 import { keyIdOf, seal } from '../../model/sealed/cipher.ts'
 import { codeOf } from '../docs/code.ts'
@@ -20,7 +20,7 @@ import { filesWith, forgeriesOf, newRecipient } from './keys.ts'
 
 /* Each program runs the recipe of the manual, and prints one line for each case: the secret, or `refused`. */
 
-const page = 'docs/start/open-sealed-values.md'
+const page = 'docs/operating/secrets.md'
 const [billing, offline] = [newRecipient('billing'), newRecipient('offline')]
 const secret = 'hunter2 ü'
 
@@ -55,13 +55,18 @@ async function prepare (t: Test): Promise<string> {
   return cwd
 }
 
+function variablesOf (cwd: string): Record<string, string> {
+  return { CHANGEWELL_URL: node.url, CHANGEWELL_CACHE: join(cwd, 'cache') }
+}
+
 function check (t: Test, lines: string[]): void {
   t.strictSame(cases.map(({ name }, at) => `${name}: ${lines[at]}`), cases.map(({ name, line }) => `${name}: ${line}`))
 }
 
 /** Returns the lines that follow those of the cases. */
 async function checkProgram (t: Test, cwd: string, program: string, ...args: string[]): Promise<string[]> {
-  const lines = (await promisify(execFile)(program, args, { cwd, env: pythonEnv })).stdout.trimEnd().split('\n')
+  const env = { ...pythonEnv, ...variablesOf(cwd) }
+  const lines = (await promisify(execFile)(program, args, { cwd, env })).stdout.trimEnd().split('\n')
   check(t, lines)
   return lines.slice(cases.length)
 }
@@ -72,9 +77,10 @@ function checkCache (t: Test, cwd: string): void {
 
 t.test('the Node.js replica opens values with jose', async (t) => {
   const cwd = await prepare(t)
-  const code = (await codeOf(page, 'js')).replace(/'(billing\.key|cache)'/g, (_, name) => JSON.stringify(join(cwd, name)))
-  const recipe = runInThisContext(`async (readFile, openReplica, generalDecrypt, url) => {\n${code}return [replica, password] }`)
-  const [replica, password] = await recipe(readFile, openReplica, generalDecrypt, node.url) as [Replica, string]
+  const code = (await codeOf(page, 'js')).replace("'billing.key'", JSON.stringify(join(cwd, 'billing.key')))
+  const recipe = runInThisContext(`async (readFile, connect, generalDecrypt) => {\n${code}return [replica, password] }`)
+  const connectHere = (options: ConnectOptions) => connect({ ...options, environment: variablesOf(cwd) })
+  const [replica, password] = await recipe(readFile, connectHere, generalDecrypt) as [Replica, string]
   t.equal(password, secret)
   check(t, await Promise.all(cases.map(({ collection, key }) => (
     replica.unseal<string>(collection, key).catch(({ code }) => code === 'UNSEAL_FAILED' ? 'refused' : code)))))
@@ -89,9 +95,8 @@ t.test('the Java replica opens values with Nimbus', { skip: withoutJdk || nimbus
   const cwd = await prepare(t)
   await writeFile(join(cwd, 'Main.java'), `
     import com.nimbusds.jose.JWEObjectJSON; import com.nimbusds.jose.crypto.MultiDecrypter; import com.nimbusds.jose.jwk.JWK;
-    import io.changewell.client.*; import java.nio.file.*; import java.time.Duration;
+    import io.changewell.client.*; import java.nio.file.*;
     class Main { public static void main(String[] args) throws Exception {
-      String url = args[0];
       ${await codeOf(page, 'java')}
       for (String line : Files.readAllLines(Path.of("cases"))) {
         String[] words = line.split(" ");
@@ -103,14 +108,13 @@ t.test('the Java replica opens values with Nimbus', { skip: withoutJdk || nimbus
       }
       replica.close();
     } }`)
-  await checkProgram(t, cwd, 'java', '-cp', `${javaClasspath()}:${nimbusJars.path('*')}`, 'Main.java', node.url)
+  await checkProgram(t, cwd, 'java', '-cp', `${javaClasspath()}:${nimbusJars.path('*')}`, 'Main.java')
   checkCache(t, cwd)
 })
 
 t.test('the Python replica opens values with jwcrypto, also for pydantic', { skip: withoutPythonTools }, async (t) => {
   const cwd = await prepare(t)
-  const rest = await checkProgram(t, cwd, python, '-c', `import os
-os.environ.update(CHANGEWELL_URL="${node.url}", CHANGEWELL_CACHE="cache")
+  const rest = await checkProgram(t, cwd, python, '-c', `
 ${await codeOf(page, 'python')}
 from changewell import ChangewellError
 from changewell.pydantic import ChangewellSettings
@@ -141,8 +145,7 @@ t.test('the Go replica opens values with go-jose, also for a struct', { skip: wi
     import ("changewell"; "context"; "fmt"; "os"; "strings"; "time"; "github.com/go-jose/go-jose/v4")
     ${await codeOf(page, 'go')}
     func main() {
-      options := changewell.Options{URLs: os.Args[1:], Tenant: "acme", Folder: "cache", Decrypt: decrypt}
-      replica, _ := changewell.Open(context.Background(), options)
+      replica, _ := changewell.Connect(context.Background(), changewell.Options{Tenant: "acme", Decrypt: decrypt})
       snapshot := replica.Snapshot()
       cases, _ := os.ReadFile("cases")
       for _, line := range strings.Split(string(cases), "\\n") {
@@ -159,7 +162,7 @@ t.test('the Go replica opens values with go-jose, also for a struct', { skip: wi
       fmt.Println(snapshot.Decode("foreign", &struct{ Port int }{}))
       fmt.Println(snapshot.Decode("env", &Bad{}))
     }`)
-  t.strictSame(await checkProgram(t, cwd, program, node.url), [
+  t.strictSame(await checkProgram(t, cwd, program), [
     secret, '<nil>', 'env does not fit *main.Bad: *time.ParseError (the message could quote a sealed value)',
   ], 'opens only the keys of fields, and quotes no secret')
   checkCache(t, cwd)

@@ -18,7 +18,8 @@ import { Client, openReplica } from '../src/index.ts'
 const node = await startNodeWithCollection(t)
 await waitFor(() => node.app.database.clusterVersion >= 3, 'cluster version 3')
 const client = new Client({ url: node.url, tenant: 'acme' })
-const [lockExample, presenceExample] = await blocksOf('docs/start/locks.md', 'js')
+const [lockExample] = await blocksOf('docs/start/locks.md', 'js')
+const presenceExample = (await blocksOf('clients/node/README.md', 'js')).find((code) => code.includes('announce'))
 
 async function keysOf (name: string): Promise<string[]> {
   return (await node.get(`${keysPath}?prefix=${name}/`)).body.keys.map(({ key }: { key: string }) => key)
@@ -158,7 +159,7 @@ t.test('writes a report only under the lock, with the example of the guide', asy
   t.equal((await client.get('jobs', 'report'))!.value, 'first')
 })
 
-t.test('announces an instance again after an outage, with the example of the guide', async (t) => {
+t.test('announces an instance again after an outage, with the example of the README', async (t) => {
   await node.post('/tenants/acme/collections', { name: 'instances' })
   const path = join(tempDir(t), 'presence.mjs')
   writeFileSync(path, presenceExample!.replace('ttlSeconds: 10', 'ttlSeconds: 2'))

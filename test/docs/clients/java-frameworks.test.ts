@@ -14,7 +14,7 @@ const run = promisify(execFile)
 
 test('the beans in the documentation work with Micronaut', { skip: without('javac') || micronautJars.missing }, async (t) => {
   const folder = tempDir(t)
-  const code = await codeOf('docs/clients/micronaut.md', 'java')
+  const code = await codeOf('docs/clients/frameworks.md', 'java')
   const [, className] = /public class (\w+)/.exec(code)!
   await writeFile(join(folder, `${className}.java`), code)
   await copyFile(join(project, 'test/docs/clients/micronaut/Main.java'), join(folder, 'Main.java'))

@@ -10,20 +10,18 @@ import { matches } from '../../support/matches.ts'
 import { keysPath, startNodeWithCollection } from '../../support/node.ts'
 import { tempDir } from '../../support/temp-dir.ts'
 import { waitFor } from '../../support/wait-for.ts'
-import { codeOf } from '../code.ts'
+import { blocksOf, codeOf } from '../code.ts'
 import { installClient } from './install-client.ts'
 
+const page = 'docs/clients/frameworks.md'
 const skip = nodeFrameworks.missing
 
 test('the documented example services receive new settings and report their health', { skip }, async (t) => {
   const root = tempDir(t)
   await symlink(nodeFrameworks.path('node_modules'), join(root, 'node_modules'))
   const folder = join(root, 'services')
-  const services = {
-    fastify: await codeOf('docs/clients/fastify.md', 'js'),
-    express: await codeOf('docs/clients/express.md', 'js'),
-    nestjs: compiled(await codeOf('docs/clients/nestjs.md', 'ts')),
-  }
+  const [fastify, express] = await blocksOf(page, 'js') as [string, string]
+  const services = { fastify, express, nestjs: compiled(await codeOf(page, 'ts')) }
   await installClient(folder)
   for (const [name, code] of Object.entries(services)) {
     await t.test(name, (t) => checkService(t, join(folder, name), code, name === 'nestjs'))

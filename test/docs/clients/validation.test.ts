@@ -11,7 +11,7 @@ import { tempDir } from '../../support/temp-dir.ts'
 import { codeOf } from '../code.ts'
 
 const run = promisify(execFile)
-const page = 'docs/clients/validation.md'
+const page = 'docs/clients/failures.md'
 const rejection = /The program rejects revision \d+: pool.min exceeds pool.max/
 
 const node = await startNodeWithCollection(t)
