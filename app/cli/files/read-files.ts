@@ -72,6 +72,7 @@ export async function openFiles (path: string, target: Target, options: FileOpti
   if (options.flatten) throw new ExplainedError(`${path} is a folder, but --flatten needs a single file.`, 2)
   const found = listFolder(path)
   for (const file of found.files) {
+    // Existing folders have files such as README.md and secrets.properties, which must not become keys by default.
     if (options.allFiles || /\.(json|ya?ml|env)$/i.test(file)) {
       const key = keyOfPath(file.slice(join(path, '/').length).replaceAll(sep, '/'))
       items.push({ place: file, ...target, value: { key, data: await readValue(file, parsing) } })

@@ -69,6 +69,7 @@ function checkUrl (text: string): string {
   throw new InvalidArgumentError('Write a complete URL, such as https://prometheus.example.com.')
 }
 
+/** A node calls the check, because its network can differ. A pipeline may register a check before its server exists. */
 async function set (name: string, target: string, options: SetOptions): Promise<void> {
   const { url, json, query, headersFile, timeout, allowHttp, strict } = options
   const { protocol, hostname, pathname } = new URL(target)
