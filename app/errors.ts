@@ -597,13 +597,19 @@ export const errors: ErrorTable = {
     headers: ({ retryAfterSeconds = 1 }) => retryAfter(retryAfterSeconds),
     example: { resource: 'bytes of request bodies', limit: 268_435_456, remedy: 'Send fewer large requests at a time.' },
   },
+  MOVE_REFUSED: {
+    status: 409,
+    title: 'Move refused',
+    detail: ({ reason }) => `This node does not take over the stream: ${sentence(reason)} Keep reading the old stream.`,
+    example: { reason: 'it is not ready' },
+  },
   TOO_MANY_READERS: {
     status: 429,
     title: 'Too many readers',
     detail: ({ setting, limit }) => `This node has reached its limit of ${count(limit, 'reader')} (${setting}). Retry later, use ` +
       'another node, or raise the limit.',
     headers: () => retryAfter(1),
-    example: { setting: 'CHANGEWELL_STREAMS_MAX', limit: 10_000 },
+    example: { setting: 'CHANGEWELL_STREAMS_MAX', limit: 12_000 },
   },
   TOO_MUCH_UNCOMMITTED: {
     status: 503,
@@ -821,7 +827,7 @@ export const errors: ErrorTable = {
     status: 503,
     title: 'Node draining',
     detail: ({ reason }) => `This node is not accepting requests: ${sentence(reason)} Use another node.`,
-    headers: () => retryAfter(5),
+    headers: ({ retryAfterSeconds = 5 }) => retryAfter(retryAfterSeconds),
     example: { reason: 'the node is shutting down' },
   },
   NOT_READY: {

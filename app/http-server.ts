@@ -46,7 +46,6 @@ export function createHttpServer (
     logger.warn({ nodeVersion: process.version }, `${feature} disabled, unsupported Node.js version`)
   }
   paceClosing(app.server)
-  app.server.maxConnections = config.connectionsMax
   // By default Node.js silently drops headers after the first 1000, which could remove a precondition. The limit for
   // the total size of the headers is sufficient.
   app.server.maxHeadersCount = 0

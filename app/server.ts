@@ -10,6 +10,7 @@ import discovery from '../plugins/discovery/index.ts'
 import expiry from '../plugins/expiry/index.ts'
 import feed from '../plugins/feed/index.ts'
 import minRevision from '../plugins/feed/min-revision.ts'
+import moves from '../plugins/feed/moves/index.ts'
 import caching from '../plugins/http/caching.ts'
 import cors from '../plugins/http/cors/index.ts'
 import fastPath from '../plugins/http/fast-path/index.ts'
@@ -85,6 +86,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     await app.register(fairness)
     await app.register(feed)
     await app.register(minRevision)
+    await app.register(moves)
     await app.register(consumers)
     await app.register(expiry)
     await app.register(nodeMetrics, { version })

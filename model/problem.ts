@@ -157,6 +157,7 @@ export interface Problems {
    * unit of `limit`, such as "bytes of request bodies". `remedy` is a sentence. `retryAfterSeconds` is 1 by default.
    */
   SHARE_EXCEEDED: { resource: string, limit: number, remedy: string, retryAfterSeconds?: number }
+  MOVE_REFUSED: { reason: string }
   TOO_MANY_READERS: { setting: string, limit: number }
   TOO_MANY_WRITES: { limit: number }
   TOO_MUCH_UNCOMMITTED: { limitBytes: number }
@@ -177,7 +178,7 @@ export interface Problems {
   CLUSTER_VERSION_TOO_LOW: { required: number, clusterVersion: number }
   REVISION_TIMEOUT: { wanted: number, revision: number, timeoutSeconds: number }
   OVERLOADED: { delayMs: number, limitMs: number }
-  DRAINING: { reason: string }
+  DRAINING: { reason: string, retryAfterSeconds?: number }
   NOT_READY: { reason: string }
   OUTCOME_UNKNOWN: { reason: string, receipt?: string }
   CLOCK_JUMP: { now: string, newest: string, daysMax: number }

@@ -1,7 +1,9 @@
 import type { Socket } from 'node:net'
 
-/** The client libraries offer this application protocol (ALPN) beside HTTP/1.1 when they reconnect. */
-const reconnectProtocol = 'changewell-reconnect'
+/** Replicas offer one of these application protocols (ALPN) beside HTTP/1.1. No server selects it. */
+const marks = ['changewell-start', 'changewell-reconnect'] as const
+
+export type Mark = typeof marks[number]
 
 /** The first message of a client library has a few KiB. */
 const bytesMax = 16 * 1024
@@ -15,16 +17,16 @@ const noData = Buffer.alloc(0)
 export class ClientHello {
   readonly #socket: Socket
   #received: Buffer = noData
-  #isReconnect = false
+  #mark: Mark | undefined
 
-  /** @param onStart called with the first data. `isReconnect` is true if a replica has lost its connection. */
-  constructor (socket: Socket, onStart: (isReconnect: boolean) => void) {
+  /** @param onStart called with the first data. Only replicas have a mark. */
+  constructor (socket: Socket, onStart: (mark: Mark | undefined) => void) {
     this.#socket = socket
     socket.on('data', this.#receive).on('end', this.#end).on('error', ignore)
     socket.once('data', (chunk: Buffer) => {
       // The protocols precede the key shares, so they are in the first packet.
-      this.#isReconnect = chunk.length <= bytesMax && chunk.includes(reconnectProtocol)
-      onStart(this.#isReconnect)
+      if (chunk.length <= bytesMax) this.#mark = marks.find((mark) => chunk.includes(mark))
+      onStart(this.#mark)
     })
   }
 
@@ -38,7 +40,7 @@ export class ClientHello {
     this.#received = Buffer.concat([this.#received, chunk])
     if (this.#received.length <= bytesMax) return
     // Thousands of replicas can wait for minutes. All other clients wait only for a few turns.
-    if (this.#isReconnect) this.#socket.destroy()
+    if (this.#mark !== undefined) this.#socket.destroy()
     else this.#socket.pause()
   }
 

@@ -4,18 +4,18 @@ import { TurnQueue } from '../../lib/pacing/turn-queue.ts'
 import { ClientHello } from './client-hello.ts'
 import { takeTlsStarter } from './node-internals.ts'
 import { PendingHandshakes, type HandshakeLimits } from './pending-handshakes.ts'
-import type { ReconnectQueue } from './reconnect-queue.ts'
+import type { ReplicaQueue } from './replica-queue.ts'
 
 const startsPerTurn = 16
 
 /**
- * Decides when the TLS handshake of each new connection starts. Replicas that reconnect wait for all other clients.
+ * Decides when the TLS handshake of each new connection starts. Replicas wait for all other clients.
  * Meanwhile, `limits` do not apply to them, but they give up their place if the server has no other one.
  *
- * @param reconnects absent if the server has no replicas as clients
+ * @param replicas absent if the server has no replicas as clients
  * @returns a function that aborts all running and waiting handshakes
  */
-export function scheduleHandshakes (server: Server, limits: HandshakeLimits, reconnects?: ReconnectQueue): () => void {
+export function scheduleHandshakes (server: Server, limits: HandshakeLimits, replicas?: ReplicaQueue): () => void {
   const pending = new PendingHandshakes(limits)
   const starts = new TurnQueue(startsPerTurn)
   const startTls = takeTlsStarter(server)
@@ -23,10 +23,10 @@ export function scheduleHandshakes (server: Server, limits: HandshakeLimits, rec
 
   function accept (socket: Socket): void {
     let hasStarted = false
-    const hello = new ClientHello(socket, (isReconnect) => {
-      if (!isReconnect || reconnects === undefined) return starts.run(start)
+    const hello = new ClientHello(socket, (mark) => {
+      if (mark === undefined || replicas === undefined) return starts.run(start)
       pending.delete(socket)
-      reconnects.add(socket, () => {
+      replicas.add(socket, mark, () => {
         if (socket.readable) pending.add(socket)
         start()
       })
@@ -41,9 +41,9 @@ export function scheduleHandshakes (server: Server, limits: HandshakeLimits, rec
     }
 
     pending.add(socket)
-    reconnects?.onAccept()
+    replicas?.onAccept()
     connections++
-    if (connections >= server.maxConnections) reconnects?.closeOldest(1)
+    if (connections >= server.maxConnections) replicas?.closeOldest(1)
     socket.once('close', () => {
       connections--
       // After the start, Node.js emits this error itself.
@@ -55,7 +55,7 @@ export function scheduleHandshakes (server: Server, limits: HandshakeLimits, rec
   server.on('connection', startTls === null ? (socket: Socket) => pending.add(socket) : accept)
   server.on('secureConnection', (socket: Socket) => pending.delete(socket))
   return () => {
-    reconnects?.closeOldest(Infinity)
+    replicas?.closeOldest(Infinity)
     pending.abortAll()
   }
 }

@@ -44,7 +44,7 @@ async function resolvedQueryOf (reader: Reader, request: FastifyRequest, tenant:
 
 /** Waits until the index of the keys exceeds the index in the query, or until the timeout. */
 async function readBlocking (reader: Reader, tenant: string, query: Query, reply: FastifyReply): Promise<Listing> {
-  const { request, server: { database, raft, feed, access }, raw: response } = reply
+  const { request, server: { database, raft, feed, access } } = reply
   const selection = selectionOf(query)
   const deadline = performance.now() + query.waitSeconds * 1000
   // A node that is catching up may lack keys that have existed for a long time.
@@ -55,7 +55,7 @@ async function readBlocking (reader: Reader, tenant: string, query: Query, reply
   /** The keys have not changed since the last read, up to this revision. */
   let checked = -1
   const secondsLeft = (): number => (deadline - performance.now()) / 1000
-  while (query.index > 0 && secondsLeft() > 0 && !feed.closed && !response.destroyed) {
+  while (query.index > 0 && secondsLeft() > 0 && !feed.waiters.isOver(reply)) {
     assertPermitted()
     const scope = new Scope(database, tenant, selection)
     // The wait starts before the read, so that it misses no change.

@@ -1,7 +1,9 @@
+import type { Server } from 'node:net'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import { limitBodies } from './bodies.ts'
 import { limitCatalog } from './catalog.ts'
+import { limitConnections } from './connections.ts'
 import { FairSemaphore } from './fair-semaphore.ts'
 import { ownerOf } from './owner.ts'
 import { Responses } from './responses.ts'
@@ -12,6 +14,8 @@ declare module 'fastify' {
     responses: Responses
     /** Turns for parsing large bodies, whose values can need 20 times the size of their text. */
     parsing: FairSemaphore
+    /** Applies `CHANGEWELL_CONNECTIONS_MAX` to a listener. */
+    limitConnections: (server: Server) => void
   }
   interface FastifyRequest {
     /** The name under which the request counts for shares. It can change, so keep it for as long as you count. */
@@ -28,6 +32,8 @@ async function fairness (app: FastifyInstance): Promise<void> {
     turns: 8, resource: 'large bodies that are parsed at a time', waitSeconds: config.requestTimeoutSeconds,
   }))
   app.scheduleLargeBodies((request, parse) => app.parsing.run(request.owner, parse))
+  app.decorate('limitConnections', limitConnections(app))
+  app.limitConnections(app.server)
   limitBodies(app)
   limitCatalog(app)
   limitUncommitted(app)

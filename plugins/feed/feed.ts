@@ -37,6 +37,7 @@ export class Feed {
   /** Published changes whose delivery has not started yet. */
   #undelivered: Change[] = []
   #isPumping = false
+  #refusesStreams = false
   #closed = false
 
   constructor (options: FeedOptions) {
@@ -50,12 +51,13 @@ export class Feed {
     this.#heartbeatTimer.unref()
   }
 
-  get closed (): boolean {
-    return this.#closed
-  }
-
   get streams (): number {
     return this.#streams.size
+  }
+
+  /** Returns the open streams, the oldest first. */
+  listStreams (): FeedStream[] {
+    return [...this.#streams]
   }
 
   /**
@@ -144,7 +146,8 @@ export class Feed {
   assertStreamAllowed (owner: string): void {
     const limit = this.#options.streamsMax
     if (!this.#streamPlaces.hasRoom(owner)) throw new Problem('TOO_MANY_READERS', { setting: 'CHANGEWELL_STREAMS_MAX', limit })
-    if (this.#closed) throw new Problem('DRAINING', { reason: 'the node is shutting down' })
+    // Behind a load balancer, the next attempt can reach another node.
+    if (this.#refusesStreams) throw new Problem('DRAINING', { reason: 'the node is shutting down', retryAfterSeconds: 1 })
   }
 
   /**
@@ -153,7 +156,7 @@ export class Feed {
    */
   openStream (
     owner: string,
-    options: Pick<StreamOptions, 'response' | 'source' | 'view' | 'framing' | 'since' | 'isFinite' | 'hold' | 'trial'>,
+    options: Omit<StreamOptions, 'tail' | 'bufferBytesMax' | 'stallSeconds' | 'renderProblem' | 'onEnd'>,
     onEnd?: (reason: EndReason) => void
   ): void {
     const stream = new FeedStream({
@@ -177,15 +180,16 @@ export class Feed {
     else stream.pump()
   }
 
-  /** Ends all streams and long polls. Clients resume from their last revision, on another node or after a restart. */
+  /** Call this method when the node starts to stop. */
+  refuseStreams (): void {
+    this.#refusesStreams = true
+  }
+
+  /** Ends all streams and long polls. */
   close (): void {
-    this.#closed = true
+    this.#closed = this.#refusesStreams = true
     clearInterval(this.#heartbeatTimer)
     this.waiters.close()
-    for (const stream of this.#streams) {
-      // The delivery of the last write may not have reached this stream yet.
-      stream.pump()
-      stream.end('shutdown')
-    }
+    for (const stream of this.#streams) stream.shutDown()
   }
 }

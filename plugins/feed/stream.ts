@@ -24,6 +24,8 @@ export interface StreamOptions extends Reader {
   since: number
   /** True ends the response after the first progress message with `atEnd`. */
   isFinite: boolean
+  /** True if the reader moves to another node on request. */
+  canMove: boolean
   bufferBytesMax: number
   stallSeconds: number
   /** Counts bytes that only this stream keeps for a slow client. Returns the function that releases them. */
@@ -69,6 +71,8 @@ export class FeedStream {
   /** True after the last write. A finite stream keeps its place until the client has received its data. */
   #isWritten = false
   #ended = false
+  /** The request to move, until a progress message with `atEnd` has carried it. */
+  #move: string | undefined
   /** Releases the bytes of a very large page. */
   #release: (() => void) | null = null
 
@@ -87,6 +91,27 @@ export class FeedStream {
 
   get cursor (): number {
     return this.#cursor
+  }
+
+  get canMove (): boolean {
+    return this.#options.canMove
+  }
+
+  get hasEnded (): boolean {
+    return this.#ended
+  }
+
+  /** @param load the number of streams of this node, or `all`. The reader passes it to the next node. */
+  askToMove (load: string): void {
+    this.#move = load
+    this.pump()
+  }
+
+  /** The reader resumes at its last revision, on another node or after a restart. */
+  shutDown (): void {
+    // The delivery of the last write may not have reached this stream yet.
+    this.pump()
+    this.end('shutdown')
   }
 
   /** Sends new changes until the buffer is full. Call this function when there may be new changes. */
@@ -109,7 +134,7 @@ export class FeedStream {
     if (!this.#isReady()) return
     const problem = this.#aheadProblem() ?? source.deletedProblem()
     if (problem !== null) this.end('problem', problem)
-    else if (!this.#isEndReported) this.#sendProgress()
+    else if (!this.#isEndReported || this.#move !== undefined) this.#sendProgress()
     if (this.#isReady() && trial?.isDue() === true) void this.#sendTrial(trial)
   }
 
@@ -139,8 +164,10 @@ export class FeedStream {
   #close (reason: EndReason, problem?: Problem): void {
     const { response, framing, renderProblem } = this.#options
     if (problem !== undefined && !response.writableEnded) response.write(renderProblem(problem, framing))
+    // A reader that used the connection again would return to the stopping node.
+    const socket = reason === 'shutdown' && response.chunkedEncoding ? response.socket : null
     if (reason === 'stalled' || this.#isBlocked) response.destroy()
-    else response.end()
+    else response.end(() => socket?.end())
     if (response.closed) return
     const grace = setTimeout(() => response.destroy(), endGraceMs).unref()
     response.once('close', () => clearTimeout(grace))
@@ -160,7 +187,9 @@ export class FeedStream {
   #sendProgress (): void {
     const { framing, tail, trial } = this.#options
     const atEnd = this.#cursor === tail.lastRevision && trial?.isDue() !== true
-    this.#write(encodeProgress(framing, this.#cursor, atEnd), atEnd)
+    const move = atEnd ? this.#move : undefined
+    if (atEnd) this.#move = undefined
+    this.#write(encodeProgress(framing, this.#cursor, atEnd, move), atEnd)
   }
 
   #isReady (): boolean {

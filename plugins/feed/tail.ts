@@ -40,9 +40,11 @@ export function encodeChanges (changes: readonly Change[], framing: Framing): Bu
 /**
  * Encodes the position of a stream. A reader has received all changes up to `lastRevision` and can resume there. If
  * `atEnd` is true, no later changes existed, so the reader has received the last atomic write completely.
+ *
+ * @param move asks the reader to continue on another node
  */
-export function encodeProgress (framing: Framing, lastRevision: number, atEnd: boolean): Buffer {
-  const progress = `{"lastRevision":${lastRevision},"atEnd":${atEnd}}`
+export function encodeProgress (framing: Framing, lastRevision: number, atEnd: boolean, move?: string): Buffer {
+  const progress = `{"lastRevision":${lastRevision},"atEnd":${atEnd}${move === undefined ? '' : `,"move":"${move}"`}}`
   return Buffer.from(framing === 'sse' ? `id: ${lastRevision}\nevent: progress\ndata: ${progress}\n\n` : `{"progress":${progress}}\n`)
 }
 

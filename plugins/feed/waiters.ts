@@ -8,6 +8,7 @@ interface Waiter {
   matches: (change: Change) => boolean
   /** No change up to this revision matches. */
   checkedRevision: number
+  reply: FastifyReply
   wake: () => void
 }
 
@@ -18,6 +19,7 @@ export class Waiters {
   readonly #waiters = new Set<Waiter>()
   readonly #places: FairLimit
   readonly #wakeups = new TurnQueue(wakeupsPerTurn)
+  readonly #dismissed = new WeakSet<FastifyReply>()
   #closed = false
 
   constructor (max: number) {
@@ -49,7 +51,7 @@ export class Waiters {
         if (this.#waiters.delete(waiter)) this.#places.remove(owner)
         this.#wakeups.run(() => resolve(waiter.checkedRevision))
       }
-      const waiter: Waiter = { matches, checkedRevision: since, wake }
+      const waiter: Waiter = { matches, checkedRevision: since, reply, wake }
       const timer = setTimeout(wake, seconds * 1000)
       response.once('close', wake)
       this.#waiters.add(waiter)
@@ -65,6 +67,21 @@ export class Waiters {
       waiter.checkedRevision = Math.max(waiter.checkedRevision, found === undefined ? last : found.revision - 1)
       if (found !== undefined) waiter.wake()
     }
+  }
+
+  /** Returns true if a long poll must end now, because its client has left or the node stops. */
+  isOver (reply: FastifyReply): boolean {
+    return this.#closed || reply.raw.destroyed || this.#dismissed.has(reply)
+  }
+
+  /** Returns a function for each long poll that ends it with its connection, so that the next can reach another node. */
+  listDismissals (): Array<() => void> {
+    return [...this.#waiters].map(({ reply, wake }) => () => {
+      if (reply.sent) return
+      if (reply.request.raw.httpVersionMajor === 1) reply.header('connection', 'close')
+      this.#dismissed.add(reply)
+      wake()
+    })
   }
 
   wakeAll (): void {

@@ -28,9 +28,10 @@ async function listeners (app: FastifyInstance): Promise<void> {
 
   async function open (handle: RequestListener, host: string, port: number): Promise<string> {
     const { connectionsCheckingInterval } = app.server as Server & ServerOptions
-    const { requestTimeout, headersTimeout, keepAliveTimeout, maxConnections, maxHeadersCount } = app.server
+    const { requestTimeout, headersTimeout, keepAliveTimeout, maxHeadersCount } = app.server
     const server = createServer({ requireHostHeader: false, connectionsCheckingInterval }, handle)
-    Object.assign(server, { requestTimeout, headersTimeout, keepAliveTimeout, maxConnections, maxHeadersCount })
+    Object.assign(server, { requestTimeout, headersTimeout, keepAliveTimeout, maxHeadersCount })
+    app.limitConnections(server)
     server.on('checkExpectation', handle)
     server.on('checkContinue', app.continuing(handle))
     for (const event of ['connect', 'clientError']) server.on(event, (...values) => app.server.emit(event, ...values))
@@ -67,5 +68,7 @@ async function listeners (app: FastifyInstance): Promise<void> {
 }
 
 export default fp(listeners, {
-  name: 'listeners', fastify: '5.x', dependencies: ['shutdown', 'stalled-clients', 'problems', 'storage', 'raft', 'queue'],
+  name: 'listeners',
+  fastify: '5.x',
+  dependencies: ['shutdown', 'stalled-clients', 'problems', 'storage', 'raft', 'queue', 'fairness'],
 })

@@ -9,6 +9,8 @@ declare module 'fastify' {
     connections: {
       /** Adds a server whose connections are also closed when the node stops. */
       watch: (server: Server) => void
+      /** Lets `CHANGEWELL_SHUTDOWN_SECONDS` count from now, instead of from the call of `close`. */
+      startTimeout: () => void
     }
   }
 }
@@ -43,6 +45,7 @@ async function shutdown (app: FastifyInstance): Promise<void> {
    */
   const openResponses = new Map<Socket, number>()
   let timer: NodeJS.Timeout | undefined
+  let deadline = Infinity
 
   function watch (server: Server): void {
     servers.add(server)
@@ -84,25 +87,31 @@ async function shutdown (app: FastifyInstance): Promise<void> {
     for (const session of sessions) session.destroy()
   }
 
-  app.decorate('connections', { watch })
+  function startTimeout (): void {
+    deadline = Math.min(deadline, performance.now() + shutdownSeconds * 1000)
+  }
+
+  app.decorate('connections', { watch, startTimeout })
   watch(app.server)
   app.addHook('preClose', async () => {
+    startTimeout()
     const start = performance.now()
     let isAborted = false
     timer = setInterval(() => {
       closeIdle()
-      const elapsedMs = performance.now() - start
-      if (elapsedMs < unusedGraceMs) return
+      if (performance.now() - start < unusedGraceMs) return
       for (const socket of unused) socket.destroy()
-      if (elapsedMs < shutdownSeconds * 1000) return
+      if (performance.now() < deadline) return
       if (!isAborted) app.log.warn({ shutdownSeconds }, 'shutdown timeout, aborting open requests')
       isAborted = true
       abortAll()
     }, intervalMs)
   })
   app.addHook('onSend', (request, reply, _payload, done) => {
+    // While readers move, a refused client needs a new connection to reach another node behind a load balancer.
+    const isLast = timer !== undefined || (deadline !== Infinity && reply.statusCode >= 400)
     // HTTP/2 does not allow the header `connection`.
-    if (timer !== undefined && request.raw.httpVersionMajor === 1) reply.header('connection', 'close')
+    if (isLast && request.raw.httpVersionMajor === 1) reply.header('connection', 'close')
     done()
   })
   // The time limit applies only to the server, not to the plugins that close after it, such as the database.

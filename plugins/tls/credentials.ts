@@ -2,7 +2,7 @@ import { constants, type X509Certificate } from 'node:crypto'
 import type { SecureContextOptions, SecureVersion, Server } from 'node:tls'
 import { FileChanges } from '../../lib/disk/file-changes.ts'
 import { loadBundle, type Bundle, type BundleFiles } from './bundle.ts'
-import type { ReconnectQueue } from '../connections/reconnect-queue.ts'
+import type { ReplicaQueue } from '../connections/replica-queue.ts'
 import { scheduleHandshakes } from '../connections/schedule-handshakes.ts'
 import { testHandshake } from './test-handshake.ts'
 
@@ -103,12 +103,12 @@ export class Credentials {
    * Updates the credentials of the server after each reload. Also limits the handshakes of the server, and counts the
    * failed ones. Returns a function that aborts the running ones.
    */
-  attach (server: Server, handshakesMax = handshakesMin, reconnects?: ReconnectQueue): () => void {
+  attach (server: Server, handshakesMax = handshakesMin, replicas?: ReplicaQueue): () => void {
     this.#servers.add(server)
     server.once('close', () => this.#servers.delete(server))
     server.on('tlsClientError', () => { this.failedHandshakes++ })
     const limits = { max: Math.max(handshakesMin, handshakesMax), timeoutMs: handshakeTimeoutMs }
-    return scheduleHandshakes(server, limits, reconnects)
+    return scheduleHandshakes(server, limits, replicas)
   }
 
   /** Calls the listener after each change of the credentials. */

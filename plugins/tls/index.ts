@@ -32,7 +32,7 @@ async function tlsPlugin (app: FastifyInstance, { tls }: TlsPluginOptions): Prom
   if (tls.clients !== null) {
     const server = app.server as unknown as Server
     // After an outage, thousands of busy clients connect at once. An aborted handshake must start again.
-    const abortHandshakes = tls.clients.attach(server, app.config.connectionsMax / 10, tls.reconnects)
+    const abortHandshakes = tls.clients.attach(server, app.config.connectionsMax / 10, tls.replicas)
     app.addHook('preClose', async () => {
       // Other hooks can keep the port open for some time.
       const timer = setInterval(() => { if (!server.listening) abortHandshakes() }, unusedGraceMs).unref()

@@ -4,7 +4,7 @@ import type { Bundle } from './bundle.ts'
 import { altNamesOf, daysLeft, formatDate, subjectOf } from './certificates.ts'
 import { Credentials, type LoadResult } from './credentials.ts'
 import { PeerTls } from './peer-tls.ts'
-import { ReconnectQueue } from '../connections/reconnect-queue.ts'
+import { ReplicaQueue } from '../connections/replica-queue.ts'
 import { tlsFilesOf, type TlsSettings } from './settings.ts'
 
 /** Interval between checks for changed files. */
@@ -36,7 +36,7 @@ export class Tls {
   /** Null if TLS is disabled for peers. */
   readonly peers: PeerTls | null
   /** The replicas that wait for a handshake on the client port. */
-  readonly reconnects = new ReconnectQueue()
+  readonly replicas = new ReplicaQueue()
   readonly #clientAuth: TlsSettings['clientAuth']
   readonly #all: Credentials[]
   readonly #log: FastifyBaseLogger

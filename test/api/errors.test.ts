@@ -373,6 +373,7 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     await client.put('/cluster/settings', { webhooks: [{ name: 'calendar', url }] })
     return client.put(`${keysPath}/k`, { data: 1 })
   },
+  MOVE_REFUSED: () => limited.get('/changes', { accept: 'application/x-ndjson', 'changewell-move': '1' }),
   TOO_MANY_READERS: () => limited.get('/changes', { accept: 'text/event-stream' }),
   async TOO_MANY_WRITES (t) {
     const client = await startNode(t, { writesPendingMax: 1 })

@@ -12,9 +12,11 @@ import { namesOf, type Names } from './names.ts'
 
 const releases = join(project, 'test/compatibility/releases')
 
-/** The range of a setting, such as `port:0..65535`, can grow. The default of a maximum can become "no limit". */
+/** The range of a setting, such as `port:0..65535`, can grow. So can the default of a maximum, up to "no limit". */
 function covers (current: string, released: string): boolean {
   if (current === released.replace(/Max=\d+$/, 'Max=null')) return true
+  const [max, releasedMax] = [current, released].map((name) => /^((?:connections|streams)Max)=(\d+)$/.exec(name))
+  if (max && releasedMax) return max[1] === releasedMax[1] && Number(max[2]) >= Number(releasedMax[2])
   // This default is the top of the range of the setting, which grows with each cluster version.
   if (released.startsWith('clusterVersionMax=')) return current === `clusterVersionMax=${supportedClusterVersion}`
   const [now, then] = [current, released].map((name) => /^(\w+):(\d+)\.\.(\d+)$/.exec(name))

@@ -187,7 +187,7 @@ t.test('continues a stream even if a read fails after the snapshot was installed
     },
   }
   const response = new ServerResponse(new IncomingMessage(new Socket()))
-  feed.openStream('', { response, source, view: null, framing: 'sse', since: 3, isFinite: false, hold: () => () => {} })
+  feed.openStream('', { response, source, view: null, framing: 'sse', since: 3, isFinite: false, canMove: false, hold: () => () => {} })
   t.strictSame(reads, [3])
   feed.restart(10)
   fail(new Problem('NOT_READY', { reason: 'a snapshot is being installed' }))

@@ -15,6 +15,7 @@ export interface ProblemBody {
 export interface Progress {
   lastRevision: number
   atEnd: boolean
+  move?: string
 }
 
 export interface StreamOptions {
@@ -24,6 +25,8 @@ export interface StreamOptions {
   /** Authorization headers. */
   authorization?: string
   prefer?: string
+  /** The header Changewell-Move. */
+  move?: string
   /** Called for each change. */
   onChange?: (change: HistoryChange) => void
 }
@@ -59,13 +62,14 @@ export class StreamReader {
 
   /** Opens a stream, and closes it at the end of the test. Rejects if the node responds with a problem. */
   static async open (t: Test, url: string, options: StreamOptions): Promise<StreamReader> {
-    const { framing, since, lastEventId, authorization, prefer } = options
+    const { framing, since, lastEventId, authorization, prefer, move } = options
     const target = new URL(url)
     if (since !== undefined) target.searchParams.set('since', String(since))
     const headers = {
       accept: mediaTypes[framing],
       ...(lastEventId === undefined ? {} : { 'last-event-id': lastEventId }),
       ...(prefer === undefined ? {} : { prefer }),
+      ...(move === undefined ? {} : { 'changewell-move': move }),
       ...(authorization === undefined ? {} : { authorization }),
     }
     const response = await new Promise<IncomingMessage>((resolve, reject) => {

@@ -45,6 +45,14 @@ test('serves another caller before the replicas that reconnect, and then the new
   t.ok(answered.indexOf(99) < answered.indexOf(1), `order: ${answered.join(' ')}`)
 })
 
+test('serves replicas without a copy after other callers, and before replicas that reconnect', async (t) => {
+  const startHello = await helloOf(['http/1.1', 'changewell-start'])
+  const { sockets, answered } = await crowd(t, await startSecureNode(t), 41)
+  sockets.forEach((socket, at) => socket.write(at < 20 ? startHello : at === 20 ? otherHello : replicaHello))
+  await waitFor(() => answered.length === 41, 'all handshakes')
+  t.strictSame(answered.map((at) => Math.sign(at - 20)), [0, ...Array(20).fill(-1), ...Array(20).fill(1)])
+})
+
 test('starts no handshakes for replicas that have given up, and counts them as failed', async (t) => {
   const node = await startSecureNode(t)
   const { sockets, answered } = await crowd(t, node, 100)
@@ -72,7 +80,8 @@ for (const close of ['destroy', 'resetAndDestroy'] as const) {
 }
 
 test('gives the places of waiting replicas to new connections', async (t) => {
-  const node = await startSecureNode(t, { connectionsMax: 200 })
+  // With the reserve, the node has 200 places.
+  const node = await startSecureNode(t, { connectionsMax: 160 })
   const { sockets } = await crowd(t, node, 198)
   const counts = { accepted: 0, dropped: 0 }
   node.app.server.on('connection', () => { counts.accepted++ }).on('drop', () => { counts.dropped++ })

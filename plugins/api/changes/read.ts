@@ -72,6 +72,13 @@ const feedHeaders = Type.Object({
   'last-event-id': Type.Optional(Type.String({ description: 'Revision to resume after. It overrides `since`. Browsers send this header when they reconnect.', examples: ['1041'], limits: sinceLimits })),
   prefer: Type.Optional(Type.String({ description: '`wait=30` is an alternative to `block`. `until-end` ends a stream after the first progress message with `atEnd`.', examples: ['wait=30'] })),
   ...consumerHeader,
+  'changewell-move': Type.Optional(Type.String({
+    pattern: '^(able|all|[0-9]{1,7})$',
+    description: '`able` announces that the reader of a stream moves to another node on request. ' +
+      'A progress message can then have `move`. Open the new stream with this value in the header, ' +
+      'and close the old one only if that succeeds.',
+    examples: ['able'],
+  })),
   'changewell-trials': Type.Optional(Type.String({
     description: 'With `Changewell-Consumer`, announces that the reader of an NDJSON stream of one tenant accepts trials: the values of a rollout before its last write. ' +
       'The stream can then have `trial` lines. See docs/internals/trial-protocol.md.',
@@ -261,6 +268,8 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     }
     if (framing === 'page') return sendPage(request, reply, { ...feedRequest, source }, since)
     const { owner } = request
+    const move = firstOf(request.headers['changewell-move'])
+    if (move !== undefined) app.moves.admit(move)
     feed.assertStreamAllowed(owner)
     source.assertNoGap(since)
     reply.header('content-type', framing === 'sse' ? 'text/event-stream; charset=utf-8' : 'application/x-ndjson; charset=utf-8')
@@ -275,7 +284,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     reply.raw.writeHead(200, reply.getHeaders() as Record<string, string>)
     reply.raw.flushHeaders()
     const hold = (bytes: number): () => void => app.responses.hold(owner, bytes)
-    const stream = { response: reply.raw, source, view, framing, since, isFinite, hold, trial }
+    const stream = { response: reply.raw, source, view, framing, since, isFinite, canMove: move !== undefined, hold, trial }
     if (request.method === 'HEAD') reply.raw.end()
     else feed.openStream(owner, stream, trackConsumer(request, isFinite))
     return reply
@@ -296,7 +305,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     if (seconds > 0 && found.changes.length === 0) {
       request.blocked = true
       const deadline = performance.now() + seconds * 1000
-      while (found.changes.length === 0 && !reply.raw.destroyed && !feed.closed) {
+      while (found.changes.length === 0 && !feed.waiters.isOver(reply)) {
         const left = (deadline - performance.now()) / 1000
         if (left <= 0) break
         let after = found.lastRevision
@@ -344,4 +353,4 @@ function firstOf (header: string | string[] | undefined): string | undefined {
   return Array.isArray(header) ? header[0] : header
 }
 
-export default fp(readRoutes, { name: 'api/read-changes', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'feed', 'auth', 'metrics', 'fairness', 'consumers', 'trials'] })
+export default fp(readRoutes, { name: 'api/read-changes', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'feed', 'moves', 'auth', 'metrics', 'fairness', 'consumers', 'trials'] })

@@ -81,6 +81,7 @@ async function start (config: Config): Promise<void> {
   }, async ({ signal, err }) => {
     if (err !== undefined) logger.fatal({ err }, 'uncaught error, shutting down')
     else logger.info({ signal }, 'shutting down')
+    if (err === undefined) await app.moves.drain()
     await app.close()
     await threadPoolIdle()
     // After the terminal is closed, the exit handlers of Node.js fail, and the process hangs at 100 % CPU.

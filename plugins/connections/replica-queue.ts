@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
+import type { Mark } from './client-hello.ts'
 
 /** New connections can delay the start of the next handshake by this time. */
 const delayMsMax = 50
@@ -10,14 +11,16 @@ interface Waiting {
 }
 
 /**
- * Starts the handshakes of returning replicas while the listener has nothing to accept (docs/decisions/0177).
+ * Starts the handshakes of replicas while the listener has nothing to accept (docs/decisions/0176). Replicas that have
+ * lost their connection go last, because they have a copy.
  *
  * Node.js accepts one connection in each turn of the event loop. If each turn also had a handshake, a rush would stay
  * in the queue of the listener, and other callers would wait behind it.
  */
-export class ReconnectQueue {
+export class ReplicaQueue {
   /** The oldest comes first. */
-  readonly #waiting: Waiting[] = []
+  readonly #starting: Waiting[] = []
+  readonly #returning: Waiting[] = []
   #hasAccepted = false
   #isRunning = false
 
@@ -27,30 +30,33 @@ export class ReconnectQueue {
   }
 
   /** Calls `start` in a later turn, unless the socket closes before. */
-  add (socket: Socket, start: () => void): void {
+  add (socket: Socket, mark: Mark, start: () => void): void {
+    const queue = mark === 'changewell-start' ? this.#starting : this.#returning
     const waiting = { socket, start }
-    this.#waiting.push(waiting)
+    queue.push(waiting)
     socket.once('close', () => {
-      const at = this.#waiting.indexOf(waiting)
-      if (at !== -1) this.#waiting.splice(at, 1)
+      const at = queue.indexOf(waiting)
+      if (at !== -1) queue.splice(at, 1)
     })
     if (!this.#isRunning) void this.#run()
   }
 
   /** Closes the connections that have waited longest. */
   closeOldest (count: number): void {
-    for (const { socket } of this.#waiting.splice(0, count)) socket.destroy()
+    const returning = this.#returning.splice(0, count)
+    for (const { socket } of [...returning, ...this.#starting.splice(0, count - returning.length)]) socket.destroy()
   }
 
   async #run (): Promise<void> {
     this.#isRunning = true
-    for (let startedAt = performance.now(); this.#waiting.length > 0;) {
+    for (let startedAt = performance.now(); this.#starting.length + this.#returning.length > 0;) {
       this.#hasAccepted = false
       await setImmediate()
       if (this.#hasAccepted && performance.now() - startedAt < delayMsMax) continue
       startedAt = performance.now()
       // In a long rush, the oldest client would give up during its handshake.
-      this.#waiting.pop()?.start()
+      const next = this.#starting.pop() ?? this.#returning.pop()
+      next?.start()
     }
     this.#isRunning = false
   }

@@ -1,0 +1,58 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Feed } from '../feed.ts'
+import type { FeedStream } from '../stream.ts'
+
+export interface DrainOptions {
+  feed: Feed
+  durationMsMax: number
+  /** Resolves to false if no other node accepts readers. */
+  hasPeers: () => Promise<boolean>
+}
+
+const tickMs = 50
+const peerCheckMs = 1000
+const readersPerSecondMin = 60
+
+/** Behind a load balancer, an attempt can reach this node again, so the node repeats its request. */
+const requestsMax = 5
+const repeatMs = 400
+
+/** The libraries give up an attempt after one second. */
+const lastAttemptMs = 1200
+
+const moveMsMax = requestsMax * repeatMs + lastAttemptMs
+
+/**
+ * Sends the readers of a stopping node away at a steady pace. Readers that can move get the chance, and the others are
+ * closed. Returns early if no other node could take them.
+ */
+export async function drain ({ feed, durationMsMax, hasPeers }: DrainOptions): Promise<void> {
+  // Each attempt costs a handshake, and readers that know only this node always fail. So moves pay for repetitions.
+  let repetitionsLeft = 50
+
+  async function dismiss (stream: FeedStream): Promise<void> {
+    for (let count = 1; stream.canMove && !stream.hasEnded; count++) {
+      stream.askToMove('all')
+      const isLast = count === requestsMax
+      await sleep(repeatMs, undefined, { ref: false })
+      if (stream.hasEnded) repetitionsLeft += 2
+      else if (isLast || repetitionsLeft === 0) break
+      else repetitionsLeft--
+    }
+    if (stream.canMove && !stream.hasEnded) await sleep(lastAttemptMs, undefined, { ref: false })
+    stream.shutDown()
+  }
+
+  const turns = [...feed.listStreams().map((stream) => () => void dismiss(stream)), ...feed.waiters.listDismissals()]
+  const start = performance.now()
+  const pacedMs = Math.max(durationMsMax / 2, durationMsMax - moveMsMax)
+  const perMs = Math.max(readersPerSecondMin / 1000, turns.length / pacedMs)
+  const peers = { exist: true }
+  const timer = setInterval(async () => { peers.exist = await hasPeers() }, peerCheckMs)
+  for (let next = 0; peers.exist && (next < turns.length || feed.streams > 0); await sleep(tickMs)) {
+    const elapsedMs = performance.now() - start
+    if (elapsedMs > durationMsMax) break
+    while (next < Math.min(turns.length, 1 + elapsedMs * perMs)) turns[next++]!()
+  }
+  clearInterval(timer)
+}
