@@ -12,15 +12,16 @@ import { Tenant } from './tenant.ts'
 const node = await startSharedNode()
 const ca = authority()
 
-/** Opens a proxy that ends TLS. It lists the method of each request, and whether its connection was marked. */
+/** Opens a proxy that ends TLS. It lists the method of each request, and the mark of its connection. */
 async function openProxy (t: Test) {
   const sockets = new Set<TLSSocket>()
-  const marked = new Set<TLSSocket>()
+  const marked = new Map<TLSSocket, string>()
   const requests: string[] = []
   const server = createServer({
     ...keyPair(leaf(ca)),
     ALPNCallback (this: TLSSocket, { protocols }) {
-      if (protocols.includes('changewell-reconnect')) marked.add(this)
+      if (protocols.includes('changewell-start')) marked.set(this, 'starts')
+      if (protocols.includes('changewell-reconnect')) marked.set(this, 'waits')
       return 'http/1.1'
     },
   }, (socket) => {
@@ -29,7 +30,7 @@ async function openProxy (t: Test) {
     socket.on('data', (data) => {
       const [, method, path] = /^([A-Z]+) (\S+) HTTP/.exec(String(data)) ?? []
       const kind = method === 'GET' ? 'read' : path?.endsWith('/consumers') ? 'report' : 'write'
-      if (method !== undefined) requests.push(`${kind} ${marked.has(socket) ? 'waits' : 'first'}`)
+      if (method !== undefined) requests.push(`${kind} ${marked.get(socket) ?? 'first'}`)
     })
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -46,13 +47,13 @@ async function openProxy (t: Test) {
   return { server, options, disconnect, kinds: () => [...new Set(requests)].sort() }
 }
 
-testClients('lets other callers go first when it reconnects, but not when it starts', async (t, adapter) => {
+testClients('lets other callers go first, and starting replicas too when it reconnects', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await openProxy(t)
   const replica = await adapter.open(t, { ...proxy.options, tenant: tenant.name })
   await replica.reached(await tenant.put('key', 1))
   await waitFor(() => proxy.kinds().some((kind) => kind.startsWith('report')), 'a report')
-  t.strictSame(proxy.kinds(), ['read first', 'report first'])
+  t.strictSame(proxy.kinds(), ['read starts', 'report starts'])
   proxy.disconnect()
   await replica.reached(await tenant.put('key', 2))
   await waitFor(() => proxy.kinds().includes('read waits'), 'the next stream')
@@ -63,13 +64,13 @@ testClients('lets other callers go first when it reconnects, but not when it sta
   t.strictSame(proxy.kinds(), ['read waits', 'report waits'])
 })
 
-testClients('does not wait for other replicas before its first copy', async (t, adapter) => {
+testClients('does not wait for returning replicas before its first copy', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await openProxy(t)
   let attempts = 0
   proxy.server.on('connection', (socket) => { if (++attempts <= 3) socket.destroy() })
   await adapter.open(t, { ...proxy.options, tenant: tenant.name, consumer: false })
-  t.strictSame(proxy.kinds(), ['read first'])
+  t.strictSame(proxy.kinds(), ['read starts'])
 })
 
 testWriters('does not let a write wait for other replicas', async (t, adapter) => {

@@ -75,9 +75,16 @@ func newClient(options *Options) (*client, error) {
 
 func (c *client) useNextNode() { c.position.Add(1) }
 
+func (c *client) currentNode() uint64 { return c.position.Load() }
+
+// otherNode returns a random position. It stands for the current node only if there is no other URL.
+func (c *client) otherNode() uint64 {
+	return c.currentNode() + 1 + rand.N(uint64(max(1, len(c.nodes)-1)))
+}
+
 // call decodes a JSON response into result.
 func (c *client) call(ctx context.Context, path string, body []byte, result any) error {
-	response, err := c.send(ctx, path, http.Header{"Accept": {"application/json"}}, body)
+	response, err := c.send(ctx, c.currentNode(), path, http.Header{"Accept": {"application/json"}}, body)
 	if err != nil {
 		return err
 	}
@@ -89,12 +96,14 @@ func (c *client) call(ctx context.Context, path string, body []byte, result any)
 }
 
 // send returns a successful response. A request with a body is a POST. Redirects are errors.
-func (c *client) send(ctx context.Context, path string, header http.Header, body []byte) (*http.Response, error) {
+func (c *client) send(
+	ctx context.Context, position uint64, path string, header http.Header, body []byte,
+) (*http.Response, error) {
 	token, err := c.token.read()
 	if err != nil {
 		return nil, err
 	}
-	node := c.nodes[c.position.Load()%uint64(len(c.nodes))]
+	node := c.nodes[position%uint64(len(c.nodes))]
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, node.base+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -150,9 +159,13 @@ func (c *client) exchange(request *http.Request) (*http.Response, error) {
 type connection struct {
 	transport      *http.Transport
 	isReconnecting bool
+	borrowed       *http.Transport // replaces transport for one request
 }
 
 func (c *connection) open(options *Options, isReconnecting bool) (_ *http.Transport, err error) {
+	if c.borrowed != nil {
+		return c.borrowed, nil
+	}
 	if c.transport == nil || c.isReconnecting != isReconnecting {
 		c.close()
 		c.isReconnecting = isReconnecting

@@ -65,10 +65,12 @@ func newTransport(options *Options, isReconnecting bool) (*http.Transport, error
 	transport.Protocols.SetHTTP1(true)
 	transport.TLSNextProto = nil
 	config.NextProtos = slices.DeleteFunc(slices.Clone(config.NextProtos), func(name string) bool { return name == "h2" })
+	// A node with thousands of new connections then serves its other callers first.
+	mark := "changewell-start"
 	if isReconnecting {
-		// After a restart, the node then serves its other callers first.
-		config.NextProtos = slices.Concat(config.NextProtos, []string{"http/1.1", "changewell-reconnect"})
+		mark = "changewell-reconnect"
 	}
+	config.NextProtos = slices.Concat(config.NextProtos, []string{"http/1.1", mark})
 	if options.CAFile != "" {
 		pem, err := os.ReadFile(options.CAFile)
 		if err != nil {

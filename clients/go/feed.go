@@ -15,12 +15,13 @@ const lineBytesMax = 256 << 20
 type progress struct {
 	snapshot       *Snapshot // the committed data
 	trial          trial
-	isTrialChanged bool // the trial differs from that of the last progress
-	atEnd          bool // false if the node has more changes
-	isEdited       bool // a key or a collection was written since the last progress
-	hasWrite       bool // the feed or the trial had a change, even one that does not affect the copy
-	isFirst        bool // the first state of a connection, which starts from the accepted snapshot
-	isReload       bool // the snapshot was loaded from revision 0
+	isTrialChanged bool   // the trial differs from that of the last progress
+	atEnd          bool   // false if the node has more changes
+	isEdited       bool   // a key or a collection was written since the last progress
+	hasWrite       bool   // the feed or the trial had a change, even one that does not affect the copy
+	isFirst        bool   // the first state of a connection, which starts from the accepted snapshot
+	isReload       bool   // the snapshot was loaded from revision 0
+	move           string // not empty if the node asks the replica to continue on another one
 }
 
 // feed applies a stream of changes to a snapshot.
@@ -40,6 +41,7 @@ type feedLine struct {
 	Progress                            *struct {
 		LastRevision int64
 		AtEnd        bool
+		Move         string
 	}
 	Trial *struct {
 		ID      string
@@ -79,7 +81,7 @@ func (f *feed) next() (progress, error) {
 			result.trial, result.isTrialChanged = f.trial, !f.trial.equals(f.earlierTrial)
 			result.hasWrite = result.hasWrite || result.isTrialChanged
 			f.earlierTrial = f.trial
-			result.atEnd = line.Progress.AtEnd
+			result.atEnd, result.move = line.Progress.AtEnd, line.Progress.Move
 			result.snapshot = f.draft.commit(line.Progress.LastRevision, time.Now())
 			return result, nil
 		}

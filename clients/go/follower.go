@@ -13,6 +13,7 @@ import (
 const (
 	retryMax       = 30 * time.Second
 	deniedRetryMax = 5 * time.Minute // a denial usually remains until an administrator acts
+	moveTimeout    = time.Second     // changes wait in the old stream for this time
 )
 
 // follower reads the feed of a tenant, and reconnects after all errors.
@@ -123,27 +124,69 @@ func (f *follower) follow(ctx context.Context, base Snapshot) error {
 	if err != nil {
 		return err
 	}
-	head := end.snapshot
-	path := fmt.Sprintf("/changes?tenant=%s&since=%d", head.origin.tenantID, head.revision)
-	response, err := f.open(ctx, path, http.Header{}, head.origin.clusterID)
+	stream, err := f.openHistory(ctx, f.client.currentNode(), end.snapshot, "able")
 	if err != nil {
 		return err
 	}
-	defer response.Body.Close()
-	for changes := newFeed(response.Body, head, end.trial); ; {
+	defer func() { stream.Close() }()
+	for changes := newFeed(stream, end.snapshot, end.trial); ; {
 		next, err := changes.next()
 		if err != nil {
 			return err
 		}
 		f.replica.advance(next)
+		if next.move == "" {
+			continue
+		}
+		if moved := f.move(ctx, next); moved != nil {
+			stream.Close()
+			stream, changes = moved, newFeed(moved, next.snapshot, next.trial)
+			f.replica.reporter.restart()
+		}
 	}
+}
+
+// move opens a stream that continues at a state on another node. It returns nil if the replica must stay.
+func (f *follower) move(ctx context.Context, at progress) io.ReadCloser {
+	// Behind a load balancer, only a new connection can reach another node.
+	f.client.reads.close()
+	node := f.client.otherNode()
+	ctx, cancel := context.WithCancel(ctx)
+	timer := time.AfterFunc(moveTimeout, cancel)
+	stream, err := f.openHistory(ctx, node, at.snapshot, at.move)
+	if !timer.Stop() || err != nil {
+		cancel()
+		f.client.reads.close()
+		return nil
+	}
+	f.client.position.Store(node)
+	return cancelingBody{stream, cancel}
+}
+
+type cancelingBody struct {
+	io.ReadCloser
+	cancel context.CancelFunc
+}
+
+func (b cancelingBody) Close() error {
+	defer b.cancel()
+	return b.ReadCloser.Close()
+}
+
+func (f *follower) openHistory(ctx context.Context, node uint64, head *Snapshot, move string) (io.ReadCloser, error) {
+	path := fmt.Sprintf("/changes?tenant=%s&since=%d", head.origin.tenantID, head.revision)
+	response, err := f.open(ctx, node, path, http.Header{"Changewell-Move": {move}}, head.origin.clusterID)
+	if err != nil {
+		return nil, err
+	}
+	return response.Body, nil
 }
 
 // catchUp reads the feed of the tenant, which is complete even if old history was deleted.
 // Only its end is a consistent state.
 func (f *follower) catchUp(ctx context.Context, base Snapshot) (*progress, error) {
 	path := fmt.Sprintf("/tenants/%s/changes?since=%d", base.origin.tenantID, base.revision)
-	response, err := f.open(ctx, path, http.Header{"Prefer": {"until-end"}}, base.origin.clusterID)
+	response, err := f.open(ctx, f.client.currentNode(), path, http.Header{"Prefer": {"until-end"}}, base.origin.clusterID)
 	if err != nil {
 		return nil, err
 	}
@@ -159,8 +202,9 @@ func (f *follower) catchUp(ctx context.Context, base Snapshot) (*progress, error
 			return nil, err
 		}
 	}
-	if response.Header.Get("Preference-Applied") == "until-end" {
-		// The next stream can use the connection of a complete response.
+	isComplete := response.Header.Get("Preference-Applied") == "until-end"
+	if isComplete {
+		// The next request can use the connection of a complete response.
 		_, _ = io.CopyN(io.Discard, response.Body, 1)
 	}
 	// A node that is behind must not replace a newer copy. Only a restore can lower the revision.
@@ -171,12 +215,18 @@ func (f *follower) catchUp(ctx context.Context, base Snapshot) (*progress, error
 	}
 	f.reloadCode, f.failedAt, f.hasConnected = "", time.Time{}, true
 	end.isFirst, end.isReload = true, base.revision == 0
-	f.replica.advance(end)
+	if isComplete && !f.options.Consumer.Disabled {
+		f.replica.reporter.lend(ctx, f.client.reads.transport, func() { f.replica.advance(end) })
+	} else {
+		f.replica.advance(end)
+	}
 	return &end, nil
 }
 
 // open starts a stream, unless the node belongs to another cluster.
-func (f *follower) open(ctx context.Context, path string, header http.Header, clusterID string) (*http.Response, error) {
+func (f *follower) open(
+	ctx context.Context, node uint64, path string, header http.Header, clusterID string,
+) (*http.Response, error) {
 	if f.options.Inherit {
 		path += "&inherit=true"
 	}
@@ -185,7 +235,7 @@ func (f *follower) open(ctx context.Context, path string, header http.Header, cl
 	if f.announcement != "" {
 		header.Set("Changewell-Trials", f.announcement)
 	}
-	response, err := f.client.send(ctx, path, header, nil)
+	response, err := f.client.send(ctx, node, path, header, nil)
 	switch {
 	case err != nil && sameCluster(problemOf(err).clusterID, clusterID):
 		return nil, err

@@ -3,6 +3,7 @@ package changewell
 import (
 	"context"
 	"encoding/json"
+	"net/http"
 	"sync/atomic"
 	"time"
 )
@@ -12,6 +13,7 @@ const (
 	unsupportedPause  = 10 * time.Minute // a node without the route may be upgraded later
 	stopReportTimeout = 500 * time.Millisecond
 	failReportTimeout = 3 * time.Second // a writer may be waiting for this report
+	loanTimeout       = 3 * time.Second // if a node is busy, another connection would take even longer
 )
 
 // signal wakes one goroutine, and combines the calls that arrive while it is busy.
@@ -40,11 +42,18 @@ type reporter struct {
 	due           signal
 	restarted     signal // ends the pause after a report
 	cancelReport  atomic.Pointer[context.CancelFunc]
+	loan          atomic.Pointer[loan]
 	done          chan struct{}
 	requests      context.Context // outlasts the replica, for the last report
 	abort         context.CancelFunc
 	interval      time.Duration
 	isUnsupported bool
+}
+
+// loan is the idle connection of the follower, between its catch-up and its stream.
+type loan struct {
+	transport *http.Transport
+	returned  signal
 }
 
 func newReporter(client *client) *reporter {
@@ -63,6 +72,16 @@ func (r *reporter) restart() {
 	r.due.raise()
 }
 
+// lend waits until the report that causeReport causes has used a connection. A replica thus returns with one
+// handshake. The second one follows with the next report.
+func (r *reporter) lend(ctx context.Context, transport *http.Transport, causeReport func()) {
+	offer := &loan{transport, make(signal, 1)}
+	r.loan.Store(offer)
+	defer r.loan.Store(nil)
+	causeReport()
+	offer.returned.wait(ctx, loanTimeout)
+}
+
 // run calls next for each report. Its result is nil while no node is connected.
 func (r *reporter) run(ctx context.Context, next func() *report) {
 	defer close(r.done)
@@ -71,6 +90,7 @@ func (r *reporter) run(ctx context.Context, next func() *report) {
 		select {
 		case <-r.restarted:
 			failures = 0
+			r.client.reports.close()
 		default:
 		}
 		current := next()
@@ -80,7 +100,7 @@ func (r *reporter) run(ctx context.Context, next func() *report) {
 		pause := reportGap
 		request, cancel := context.WithCancel(r.requests)
 		r.cancelReport.Store(&cancel)
-		err := r.send(request, current)
+		err := r.sendOnLoan(request, current)
 		cancel()
 		if err == nil {
 			failures = 0
@@ -94,7 +114,7 @@ func (r *reporter) run(ctx context.Context, next func() *report) {
 		}
 		select {
 		case <-r.restarted:
-			failures = 0
+			r.restarted.raise()
 		case <-ctx.Done():
 		case <-time.After(pause):
 		}
@@ -121,6 +141,15 @@ func (r *reporter) finish(last *report, hasFailed bool) {
 		last.Failed = false
 		_ = r.send(r.requests, last)
 	}
+}
+
+func (r *reporter) sendOnLoan(ctx context.Context, current *report) error {
+	if offer := r.loan.Swap(nil); offer != nil {
+		r.client.reports.borrowed = offer.transport
+		defer offer.returned.raise()
+		defer func() { r.client.reports.borrowed = nil }()
+	}
+	return r.send(ctx, current)
 }
 
 func (r *reporter) send(ctx context.Context, current *report) error {

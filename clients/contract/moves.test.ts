@@ -1,0 +1,110 @@
+import type { Socket } from 'node:net'
+import { startNode, type TestNode } from '../../test/support/node.ts'
+import { waitFor } from '../../test/support/wait-for.ts'
+import { startSharedNode, testClients } from './case.ts'
+import { FaultProxy, hangUp, problem, respond, silence, type Exchange } from './fault-proxy.ts'
+import type { Replica } from './replica.ts'
+import { Tenant } from './tenant.ts'
+
+const shared = await startSharedNode()
+
+const isStream = (url = ''): boolean => url.startsWith('/changes?')
+const isReport = (url = ''): boolean => url.endsWith('/consumers')
+const catchUpsOf = (proxy: FaultProxy): number => proxy.requests.filter(({ url }) => /^\/tenants\/\d+\/changes/.test(url)).length
+const keysIn = async (replica: Replica): Promise<string[]> => (await replica.steps()).flatMap(({ changes }) => changes.map(({ key }) => key))
+
+/** Repeats the request as a node does, because an attempt can time out on a busy machine. */
+async function askUntilMoved (node: TestNode, load: string): Promise<void> {
+  const [old] = node.app.feed.listStreams()
+  await waitFor(async () => {
+    old!.askToMove(load)
+    return waitFor(() => old!.hasEnded, 'the end of the old stream', 3).then(() => true, () => false)
+  }, 'the move')
+}
+
+testClients('moves to another URL on request, and stays if the attempt fails', async (t, adapter) => {
+  const node = await startNode(t)
+  const tenant = await Tenant.create(node)
+  const proxies = await Promise.all([1, 2].map(() => FaultProxy.open(t, node.url)))
+  for (const proxy of proxies) proxy.seesReports = true
+  const replica = await adapter.open(t, { urls: proxies.map(({ url }) => url), tenant: tenant.name, inherit: true })
+  await replica.reached(await tenant.put('before', 1))
+  await replica.steps()
+  const [used, other] = proxies.toSorted((a, b) => b.requests.length - a.requests.length) as [FaultProxy, FaultProxy]
+  const [old] = node.app.feed.listStreams()
+  t.ok(old!.canMove)
+
+  const otherCluster = respond(200, '', { 'changewell-cluster-id': 'other', 'changewell-inherit': 'true' })
+  const faults = { refused: problem(409, 'MOVE_REFUSED', node.app.database.clusterId!), hangUp, silence, otherCluster }
+  for (const [name, fault] of Object.entries(faults)) {
+    const { length } = other.requests
+    other.fault = fault
+    old!.askToMove('all')
+    await waitFor(() => other.requests.length > length, 'the attempt')
+    t.equal((await replica.reached(await tenant.put(name, 1))).state, 'current', name)
+    t.notOk(old!.hasEnded, `the old stream remains: ${name}`)
+  }
+  t.notOk(other.requests.some(({ url }) => isReport(url)), 'reports stay too')
+
+  const attempts: unknown[] = []
+  let during: Promise<number> | undefined
+  other.fault = async (exchange) => {
+    if (isStream(exchange.request.url)) {
+      attempts.push([exchange.request.headers['changewell-move'], old!.hasEnded])
+      await (during ??= tenant.put('during', 1))
+    }
+    other.forward(exchange)
+  }
+  await askUntilMoved(node, '500')
+  await waitFor(() => other.requests.some(({ url }) => isReport(url)), 'a report to the new node')
+  await replica.reached(await tenant.put('after', 1))
+  t.strictSame(attempts.at(-1), ['500', false], 'the old stream is open during the attempt')
+  t.strictSame(await keysIn(replica), [...Object.keys(faults), 'during', 'after'])
+  t.strictSame([catchUpsOf(used), catchUpsOf(other)], [1, 0], 'the replica has never lost its feed')
+  await waitFor(() => node.app.feed.streams === 1, 'the end of all other streams')
+})
+
+testClients('moves its stream and its reports to new connections behind one URL', async (t, adapter) => {
+  const node = await startNode(t)
+  const tenant = await Tenant.create(node)
+  const proxy = await FaultProxy.open(t, node.url)
+  const exchanges: Exchange[] = []
+  proxy.seesReports = true
+  proxy.fault = (exchange) => {
+    exchanges.push(exchange)
+    proxy.forward(exchange)
+  }
+  const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
+  await replica.reached(await tenant.put('before', 1))
+  const path = `/tenants/${tenant.name}/consumers`
+  await waitFor(async () => (await node.get(path)).body.counts.current === 1, 'the confirmation')
+  const earlier = new Set(exchanges.splice(0).map(({ request }) => request.socket))
+  await askUntilMoved(node, 'all')
+  await waitFor(() => [...earlier].every(({ destroyed }) => destroyed), 'the end of the earlier connections')
+  await replica.reached(await tenant.put('after', 1))
+  await waitFor(async () => (await node.get(path)).body.counts.current === 1, 'the next confirmation')
+  t.strictSame(await keysIn(replica), ['before', 'after'])
+  t.equal(catchUpsOf(proxy), 1)
+})
+
+testClients('catches up, reports and follows on one connection', async (t, adapter) => {
+  const tenant = await Tenant.create(shared)
+  const proxy = await FaultProxy.open(t, shared.url)
+  const sockets = new Map<string, Socket>()
+  proxy.seesReports = true
+  proxy.fault = (exchange) => {
+    const { url, socket } = exchange.request
+    const kind = isStream(url) ? 'stream' : isReport(url) ? 'report' : url!.includes('/changes') ? 'catch-up' : null
+    if (kind !== null && (kind === 'catch-up' || sockets.has('catch-up')) && !sockets.has(kind)) sockets.set(kind, socket)
+    if (kind === 'report') respond(200, '{"reportSeconds":3600}')(exchange)
+    else proxy.forward(exchange)
+  }
+  const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
+  for (const moment of ['at the start', 'after a lost connection']) {
+    await waitFor(() => sockets.size === 3, 'all requests')
+    t.strictSame([[...sockets.keys()], new Set(sockets.values()).size], [['catch-up', 'report', 'stream'], 1], moment)
+    await replica.reached(await tenant.put('key', moment))
+    sockets.clear()
+    proxy.disconnect()
+  }
+})
