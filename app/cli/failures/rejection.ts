@@ -67,8 +67,11 @@ export function explainRejection (problem: ProblemBody, method: string): string 
   if (code === 'KEY_NOT_FOUND') return replace(' (Create it|If the tenant)', ` To list all keys, run: changewell ls ${shellWord(place)}`)
   const expectsExisting = method === 'GET' || method === 'DELETE'
   if (code === 'TENANT_NOT_FOUND' && revision === undefined) {
-    const note = tenant?.includes('/') === true ? `If ${tenant} is a collection, name only its tenant. ` : ''
-    const fix = expectsExisting ? 'To list all tenants, run: changewell tenants' : `To create it, run: changewell tenants create ${shellWord(tenant ?? '')}`
+    const hasParent = tenant?.includes('/') === true
+    const note = hasParent ? `If ${tenant} is a collection, name only its tenant. ` : ''
+    const fix = expectsExisting
+      ? 'To list all tenants, run: changewell tenants'
+      : `To create it, run: changewell tenants create ${shellWord(tenant ?? '')}${hasParent ? ' --parents' : ''}`
     return `the tenant ${tenant} does not exist. ${note}${fix}`
   }
   if (code === 'COLLECTION_NOT_FOUND' && revision === undefined) {

@@ -6,13 +6,14 @@ import { ExplainedError } from '../../../lib/explained-error.ts'
 import { messageOption } from '../options/arguments.ts'
 import { addNodeOptions } from '../options/node-options.ts'
 import { confirm } from '../terminal/confirm.ts'
+import { printCreations } from '../api/print-creations.ts'
 import { printSkippedChecks } from '../terminal/print-skipped-checks.ts'
 import {
   collectChanges, isDenied, NotAtomicError, OldNodeError, SeparateUpdatesError, ViolatedSchemaError, writeAtomically,
 } from './atomic-write.ts'
 import { assertUnrestricted } from './assert-unrestricted.ts'
 import type { Change } from '../api/change.ts'
-import { putsOf } from './changes.ts'
+import { creationsOf, putsOf } from './changes.ts'
 import { listUpdates, writeSchemasEarly, writeUpdates } from './collection-updates.ts'
 import { compareWithCluster } from './compare-with-cluster.ts'
 import type { KeyListener, MissingUpdate } from './comparison.ts'
@@ -123,6 +124,7 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
   if (result === null) await writeInParts(comparison, source, { url, message, count, onKey, beforeValues })
   await writeUpdates(remaining, options)
   await warnOfPending(options)
+  if (isImport && stderr.isTTY) printCreations(creationsOf(comparison))
   stdout.write(`${listUpdates(updates)}${added} added, ${changed} changed, ${deleted} deleted, ${unchanged} unchanged\n`)
   return written
 }

@@ -22,7 +22,8 @@ type Options = ApplyOptions & FileOptions & SealOptions & WaitOptions
 
 export default function importFiles (command: Command): void {
   addSubmitOptions(addWaitOptions(addSealOptions(addFileOptions(addApplyOptions(command)))))
-    .description('Writes JSON, YAML, TOML, .properties, .env and text files to a collection. The differences are one atomic write.')
+    .description('Writes JSON, YAML, TOML, .properties, .env and text files to a collection, and creates it and its tenants if they ' +
+      'are missing. The differences are one atomic write.')
     .argument('<path>', 'A folder: each file becomes a key, such as eu/checkout for eu/checkout.json. ' +
       'A file: each member or variable becomes a key.')
     .addArgument(collectionArgument())

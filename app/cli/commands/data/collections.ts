@@ -28,6 +28,7 @@ import { isSubmission, type SubmitOptions } from '../../api/post-write.ts'
 import { printStaging } from '../../terminal/staging.ts'
 import { postChanges, submitChanges } from '../../writes/key-writes.ts'
 import { addEmergencyOption } from '../../options/emergency.ts'
+import { createWithParents, parentsOption } from '../../writes/create-with-parents.ts'
 import { submitDeletion } from '../../writes/staged-deletion.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
 
@@ -46,7 +47,7 @@ export default function collections (command: Command): void {
     .addHelpText('afterAll', `
 Examples:
   changewell collections acme/web
-  changewell collections create acme/web/config
+  changewell collections create acme/web/config --parents
   changewell collections share acme/config
   changewell collections unshare acme/config --stages 5%:10m
   changewell collections delete acme/web/config --yes`)
@@ -55,10 +56,8 @@ Examples:
     .addOption(ownOption())
     .action(list)
   addEmergencyOption(addNodeCommand(command, 'create', 'Create a collection')).addArgument(collectionArgument())
-    .action(async ({ tenant, collection: name }: Target, { url, json }: Options) => {
-      await warnIfTenant(await openCall(url), { tenant, collection: name })
-      printRevision(await callOnce<Collection>(url, 'POST', `${tenantPath(tenant)}/collections`, { name }), json)
-    })
+    .addOption(parentsOption())
+    .action(create)
   addSubmitOptions(addNodeCommand(command, 'share', 'Let all descendants of the tenant read and inherit the keys of a collection'))
     .addArgument(collectionArgument()).addOption(messageOption())
     .option('-n, --dry-run', 'Only check that the cluster would accept the change')
@@ -90,6 +89,14 @@ function printTable (all: Collection[]): void {
   const rows = all.map(({ name, id, shared, from }) => [name, id, from !== undefined ? `inherited from ${from}` : shared ? 'shared' : ''])
   const columns = rows.some(([,, sharing]) => sharing !== '') ? 3 : 2
   printRows(['COLLECTION', 'ID', 'SHARING'].slice(0, columns), rows.map((row) => row.slice(0, columns)))
+}
+
+async function create (target: Target, { url, json, parents }: Options & { parents?: true }): Promise<void> {
+  const { tenant, collection: name } = target
+  await warnIfTenant(await openCall(url), target)
+  const written = parents ? await createWithParents(url, { type: 'collection-create', ...target }) : null
+  if (written === null) printRevision(await callOnce<Collection>(url, 'POST', `${tenantPath(tenant)}/collections`, { name }), json)
+  else printRevision(json ? await callOnce<Collection>(url, 'GET', collectionPath(target)) : written, json)
 }
 
 async function setSharing (shared: boolean, target: Target, options: Options): Promise<void> {

@@ -13,6 +13,7 @@ import { explainMissingRings } from '../../api/old-node.ts'
 import { tenantPath } from '../../api/paths.ts'
 import { isSubmission, type SubmitOptions } from '../../api/post-write.ts'
 import { addEmergencyOption } from '../../options/emergency.ts'
+import { createWithParents, parentsOption } from '../../writes/create-with-parents.ts'
 import { submitDeletion } from '../../writes/staged-deletion.ts'
 import { addSubmitOptions } from '../../writes/submission.ts'
 
@@ -25,13 +26,15 @@ Examples:
   changewell tenants
   changewell tenants acme
   changewell tenants create acme/web
+  changewell tenants create acme/production/web --parents
   changewell tenants create acme/web/canary --ring
   changewell tenants rename acme/web acme/website
   changewell tenants delete acme/website --yes`)
 
   addNodeCommand(command, 'list', 'List tenants', true).argument('[parent]', 'List only the tenants below this tenant').action(list)
   addEmergencyOption(addNodeCommand(command, 'create', 'Create a tenant'))
-    .argument('<name>', 'Name, such as acme/web. The parent must exist.')
+    .argument('<name>', 'Name, such as acme/web. Without --parents, the parent must exist.')
+    .addOption(parentsOption())
     .option('--ring', 'Create a ring: it inherits everything that its parent sees, also collections that are not shared')
     .action(create)
   addEmergencyOption(addNodeCommand(command, 'rename', 'Rename a tenant. Its child tenants are renamed too.'))
@@ -54,7 +57,10 @@ async function list (parent: string | undefined, { url, json }: NodeOptions): Pr
   else for (const { name } of all) stdout.write(`${name}\n`)
 }
 
-async function create (name: string, { url, json, ring }: NodeOptions & { ring?: true }): Promise<void> {
+async function create (name: string, options: NodeOptions & { ring?: true, parents?: true }): Promise<void> {
+  const { url, json, ring, parents } = options
+  const written = parents ? await createWithParents(url, { type: 'tenant-create', tenant: name, ring }) : null
+  if (written !== null) return printRevision(json ? await callOnce<Tenant>(url, 'GET', tenantPath(name)) : written, json)
   printRevision(await callOnce<Tenant>(url, 'POST', '/tenants', { name, ring }).catch(explainMissingRings), json)
 }
 
