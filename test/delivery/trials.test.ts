@@ -158,6 +158,17 @@ t.test('reports a later crash with its trial, and does not blame the same values
   t.equal(await stop(next), 'old\ntried\n')
 })
 
+t.test('returns to the previous values after a later crash with --restart, but only once', async (t) => {
+  const { site, command } = await start(t, () => ['run', config, '--restart', ...service])
+  await site.settled(await site.write({ A: 'new' }))
+  writeFileSync(join(site.folder, 'broken'), 'new\n')
+  await command.waitForOutput(/new\nold\n/)
+  await waitFor(async () => (await site.consumers()).map(({ state }) => state).join() === 'rejected', 'the rejection')
+  writeFileSync(join(site.folder, 'broken'), 'old\n')
+  matches(t, await command.ended, { code: 9, stdout: 'old\nnew\nold\n' })
+  matches(t, await site.run(['run', config, '--restart', '--no-cache', ...service]), { code: 2, stderr: /Remove --no-cache/ })
+})
+
 t.test('returns to the committed values if a first start fails with an inherited trial', async (t) => {
   const words = ['run', config, '--no-cache', '--instance', 'web-1', ...service]
   const { site, command } = await start(t, () => words)

@@ -8,27 +8,35 @@ const signals = ['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGHUP', 'SIGUSR1', 'SIGUSR2',
 
 const witnessScript = `trap 'exit 1' ${signals.map((signal) => signal.slice(3)).join(' ')}; read line; exit 0`
 
+const ignore = (): void => {}
+
 /**
  * Passes on signals as if the program were in the place of this process. A signal for this process reaches the main
  * process of the program. A signal for the whole process group, such as Ctrl-C, reaches each of its processes once.
  *
  * @param programFor called when a signal arrives. Returns the program that gets it.
+ * @returns a function that ends the forwarding
  */
-export function forwardSignals (programFor: (signal: NodeJS.Signals) => Program | undefined): void {
+export function forwardSignals (programFor: (signal: NodeJS.Signals) => Program | undefined): () => void {
   let askWitness = startWitness()
   let forwarded = Promise.resolve()
-  for (const signal of signals) {
-    process.on(signal, () => {
-      const program = programFor(signal)
-      const isForGroup = askWitness()
-      askWitness = startWitness()
-      // Signals keep their order.
-      forwarded = forwarded.then(async () => await isForGroup ? program?.signalGroup(signal) : program?.signal(signal))
-    })
+  function forward (signal: NodeJS.Signals): void {
+    const program = programFor(signal)
+    const isForGroup = askWitness()
+    askWitness = startWitness()
+    // Signals keep their order.
+    forwarded = forwarded.then(async () => await isForGroup ? program?.signalGroup(signal) : program?.signal(signal))
   }
-  process.on('SIGWINCH', () => programFor('SIGWINCH')?.signalGroup('SIGWINCH'))
+  const forwardResize = (): void => programFor('SIGWINCH')?.signalGroup('SIGWINCH')
+  for (const signal of signals) process.on(signal, forward)
+  process.on('SIGWINCH', forwardResize)
   // A message for a closed pipe or terminal must not end this process, and the program with it.
-  stderr.on('error', () => {})
+  stderr.off('error', ignore).on('error', ignore)
+  return () => {
+    for (const signal of signals) process.off(signal, forward)
+    process.off('SIGWINCH', forwardResize)
+    void askWitness()
+  }
 }
 
 /**

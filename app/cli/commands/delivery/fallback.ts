@@ -66,6 +66,11 @@ export class Fallback {
     return this.#content.entries[0]
   }
 
+  /** True if the next start returns to earlier values. */
+  get hasBlame (): boolean {
+    return this.#content.blamed !== undefined
+  }
+
   /** Returns the failure for which these variables are blamed. */
   blameOf (variables: Variables): Failure | undefined {
     const { blamed } = this.#content

@@ -22,6 +22,7 @@ import { Opener } from '../../sealing/opener.ts'
 interface Options extends SubscriptionOptions, Omit<SupervisorOptions, 'opener'> {
   /** In seconds. */
   trialTime: number
+  restart?: true
 }
 
 export default function runCommand (command: Command): void {
@@ -35,6 +36,8 @@ export default function runCommand (command: Command): void {
       .argParser(parseSignal).conflicts('once'))
     .option('--confirm-signal', 'Confirm a change if the program still runs --start-time after the signal. For a program that fetches its values itself.')
     .option('--once', 'Ignore later changes')
+    .addOption(new Option('--restart', 'If the program fails with new values after --start-time, start it with the previous ones instead of exiting. ' +
+      'For a machine without a service manager.').conflicts('once'))
     .addOption(new Option('--allow <name>', 'Accept a key that could take over the program, such as PATH. Repeat the option for several keys.')
       .argParser((name, names: string[] = []) => [...names, name]))
     .addOption(durationOption('--start-time <duration>', 'Values are confirmed when the program has run this long. If it fails sooner, it returns to the previous values.').default(1, '1s'))
@@ -47,6 +50,7 @@ export default function runCommand (command: Command): void {
 A string becomes its text, and another value its JSON. Keys replace variables with the same name.
 
 Examples:
+  changewell run shop/env --restart -- node app.js
   changewell run acme/production/env --withhold-credentials -- python app.py
   changewell run acme/production/env --rings canary=5,early=25 -- python app.py
   changewell run acme/production/env --once -- ./migrate.sh`)
@@ -60,6 +64,7 @@ function parseSignal (text: string): NodeJS.Signals {
 
 async function run (target: Target, words: string[], options: Options): Promise<void> {
   if (options.confirmSignal && options.signal === undefined) throw new ExplainedError('--confirm-signal needs a signal. Add --signal HUP, for example.', 2)
+  if (options.restart && options.cache === false) throw new ExplainedError('--restart needs the previous values on disk. Remove --no-cache.', 2)
   const name = basename(words[0]!).replace(/\p{Cc}/gu, '?').slice(0, 128) || 'run'
   exitLike(await (options.once ? runOnce : supervise)(target, words, { ...options, name: options.name ?? name }))
 }
@@ -92,20 +97,28 @@ async function supervise (target: Target, words: string[], options: Options & { 
     if (instance !== undefined) await failedInstances.add(instance)
     throw error
   }
+  let supervisor: Supervisor
+  let exit: Exit
   try {
     const fallback = await Fallback.open(subscription.folder, [source, words], options.trialTime)
-    const { exit, failure } = await new Supervisor(subscription, fallback, words, { ...options, opener }).run()
+    supervisor = new Supervisor(subscription, fallback, words, { ...options, opener })
+    const { exit: end, failure } = await supervisor.run()
     if (failure !== undefined) {
       await subscription.fail(failure.revision, failure.reason, fallback.lastGood?.revision)
       await failedInstances.add(subscription.instance)
     }
-    if (exit instanceof Error) throw exit
+    if (end instanceof Error) throw end
+    exit = end
     if (failure === undefined) return exit
     stderr.write(`changewell: ${failure.reason} with the values of ${failure.trial ? 'a trial' : `revision ${failure.revision}`}\n`)
-    return exit
+    // Without other values to return to, a restart would only repeat the failure.
+    if (!options.restart || !(failure.trial || fallback.hasBlame)) return exit
   } finally {
     await subscription.close()
   }
+  if (!supervisor.release()) return exit
+  stderr.write(`changewell: starting ${words[0]} again\n`)
+  return await supervise(target, words, options)
 }
 
 /** The first process of a container would ignore the signals while it waits. */

@@ -66,6 +66,7 @@ export class Supervisor {
   readonly #sent = new Set<NodeJS.Signals>()
   /** Until this time, as in `performance.now()`, the program is expected to end because of a signal. */
   #stoppingUntil = 0
+  #endForwarding: (() => void) | undefined
 
   constructor (subscription: Subscription, fallback: Fallback, words: string[], options: SupervisorOptions) {
     this.#subscription = subscription
@@ -76,7 +77,7 @@ export class Supervisor {
 
   /** Resolves when the program has ended, unless this class has ended it for a restart. */
   async run (): Promise<Outcome> {
-    forwardSignals((signal) => {
+    this.#endForwarding = forwardSignals((signal) => {
       this.#noteSignal(signal)
       return this.#program
     })
@@ -95,6 +96,13 @@ export class Supervisor {
       return { exit: error, failure: { revision: state.revision, reason: error.message } }
     }
     return await this.#finish()
+  }
+
+  /** After `run`, leaves the signals to the next supervisor. Returns false if a signal has asked for a stop. */
+  release (): boolean {
+    if (this.#isStopping) return false
+    this.#endForwarding?.()
+    return true
   }
 
   get #isStopping (): boolean {
