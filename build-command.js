@@ -11,7 +11,7 @@ import { build, transform } from 'esbuild'
 const entry = 'app/main.ts'
 
 /** These modules open a database or start a node. */
-const packageModules = /\/(node\/(serve|docs|local-cluster)|backup\/(restore|recover)|backup-source)\.ts$/
+const packageModules = /\/(node\/(serve|demo|docs|local-cluster)|backup\/(restore|recover)|backup-source)\.ts$/
 
 const inputs = await findModules()
 const lines = await Promise.all(Object.entries(inputs).map(async ([path, { imports }]) => {

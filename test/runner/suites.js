@@ -24,7 +24,7 @@ const ecosystem = {
   'clients/node/test': ['expiry', 'package', 'reference'],
   'clients/python/test': ['hosts'],
   'test/app': [
-    'blocked-output', 'build', 'certs', 'closed-terminal', 'cluster', 'confirm', 'native-modules', 'one-file', 'package', 'progress',
+    'blocked-output', 'build', 'certs', 'closed-terminal', 'cluster', 'confirm', 'demo', 'native-modules', 'one-file', 'package', 'progress',
     'terminal-output',
   ],
   'test/app/commands': [
@@ -36,7 +36,7 @@ const ecosystem = {
   'test/consul': ['differential', 'programs'],
   'test/delivery': ['demo', 'examples', 'run-terminal'],
   'test/discovery': ['documented-provider'],
-  'test/docs': ['event-source', 'examples', 'git', 'identity-providers', 'openapi', 'schemathesis', 'single-sign-on'],
+  'test/docs': ['event-source', 'examples', 'git', 'identity-providers', 'openapi', 'readme', 'schemathesis', 'single-sign-on'],
   'test/flags': ['providers'],
   'test/rollouts': ['apply', 'chat', 'prometheus', 'warnings'],
   'test/rollouts/weather': ['matrix'],
@@ -64,6 +64,7 @@ const dependent = {
   'test/proposals': ['lost-lock'],
   'test/raft': ['cluster-clock'],
   'test/raft/log': ['full-disk'],
+  'test/release': ['script'],
   'test/storage': ['data-directory', 'info-log'],
   'test/support': ['requirements'],
   'test/tls': ['faults'],
@@ -82,7 +83,7 @@ const long = {
   'test/consul': ['blocking', 'outage'],
   'test/delivery': ['churn', 'confirmation', 'consumers', 'run-failures', 'scripts', 'streams', 'sync-repair', 'trials'],
   'test/discovery': ['broken-provider', 'joining'],
-  'test/feeds': ['concurrent', 'copies', 'cut', 'deleted-tenant', 'history', 'many', 'progress', 'shutdown', 'slow'],
+  'test/feeds': ['concurrent', 'copies', 'cut', 'deleted-tenant', 'history', 'many', 'moves', 'progress', 'shutdown', 'slow'],
   'test/json': ['patch'],
   'test/proposals': ['audit', 'notifications'],
   'test/queue': ['kill'],
@@ -102,7 +103,7 @@ const long = {
 
 /** Long files for which `.ci/run` has no time. It has shorter tests of their features. */
 const overflow = {
-  'clients/contract': ['files', 'processes', 'responses'],
+  'clients/contract': ['files', 'processes', 'responses', 'rolling-restart'],
   'test/cluster': ['many-readers', 'restart'],
   'test/transfer': ['load'],
 }

@@ -1,0 +1,38 @@
+import t from 'tap'
+import { commandsOf } from '../app/command.ts'
+import { startDemo } from '../app/demo.ts'
+import { matches } from '../support/matches.ts'
+import { waitFor } from '../support/wait-for.ts'
+import { addConsole, openPage } from './page.ts'
+
+await addConsole()
+
+t.test('takes back the typo that the demo suggests, and delivers the good value', async (t) => {
+  const demo = startDemo(t)
+  const instructions = await demo.waitForOutput(/Ctrl-C.*\n\n/)
+  const [, url = '', path] = /Open (\S+)\/#\/(\S+)/.exec(instructions)!
+  const [, typo = '', good = ''] = /the typo (\S+)\..*Then try (\S+),/s.exec(instructions)!
+  const page = await openPage(t, url, path)
+  const click = (name: string): Promise<void> => page.getByRole('button', { name, exact: true }).click()
+  const story = (): string => demo.output.stdout.slice(instructions.length)
+  const changewell = commandsOf(t, { url })
+
+  t.match(instructions, /Select Edit.*Select Preview and Start rollout/s)
+  await click('Edit')
+  await page.locator('textarea').fill(typo)
+  await click('Preview')
+  await click('Start rollout')
+  const isBack = (): boolean => story().includes('takes the change back') && /crashes.*time zone UTC/s.test(story())
+  await waitFor(isBack, 'the return', 60)
+  t.match(story(), /rollout 1 has started.*"UTC" → "Europe\/Berln".*-\d +crashes: RangeError.*rollout 1 takes the change back/s)
+  t.equal((await changewell('get', 'example/production/env', 'TIME_ZONE')).stdout, '"UTC"\n')
+  await page.close()
+
+  matches(t, await changewell('put', 'example/production/env', 'TIME_ZONE', '--text', good, '--wait', '60s'), { code: 0 })
+  await waitFor(() => new Set(story().match(/\S+(?= +runs in the time zone Europe\/Berlin)/g)).size === 6, 'all instances')
+  t.comment(demo.output.stdout)
+
+  demo.child.kill('SIGINT')
+  matches(t, await demo.ended, { code: 0, stderr: '' })
+  await demo.checkNothingIsLeft()
+})
