@@ -13,9 +13,8 @@ import { loadRecords } from './loader.ts'
 import { readNpmPackages } from './npm.ts'
 import { outageDemo } from './outage/index.ts'
 import type { Source } from './record.ts'
-import { impactTable, rolloutDemo } from './rollout/index.ts'
 
-const help = `Usage: npm run demo -- [replica | rollout] [options]
+const help = `Usage: npm run demo -- [replica] [options]
 
 Loads the package index of this machine into a temporary node while a second process follows the feed. Then compares the
 data of the second process with the data of the node.
@@ -23,9 +22,6 @@ data of the second process with the data of the node.
 With \`replica\`, the demo starts a cluster, and two services that use the client libraries for Node.js and Java. It kills
 the leader, cuts the network, and kills everything. The services must answer all requests, and end with the data of the
 server. This takes about a minute and needs a JDK.
-
-With \`rollout\`, four services of two or three instances run behind a balancer. The demo sets a shared default to a value
-that crashes them after ten seconds, with and without stages, and then to a good value. This takes under three minutes.
 
   --limit N   load only the first N records
   --dist DIR  run this build instead of building the project
@@ -37,7 +33,7 @@ const { values, positionals } = parseArgs({
   options: { limit: { type: 'string' }, dist: { type: 'string' }, help: { type: 'boolean', default: false } },
 })
 const limit = values.limit === undefined ? Infinity : Number(values.limit)
-const demos = new Map([['', feedDemo], ['replica', outageDemo], ['rollout', stagesDemo]])
+const demos = new Map([['', feedDemo], ['replica', outageDemo]])
 const demo = demos.get(positionals.join(' '))
 if (values.help || !(limit >= 1) || demo === undefined) {
   process.stderr.write(help)
@@ -89,15 +85,6 @@ async function feedDemo (dist: string, folder: string): Promise<number> {
     ? `${count(report.keys)} keys in ${report.collections} collections, ${count(report.bytes)} bytes of data: the replica equals the database`
     : `DIFFERENT: ${report.difference}`)
   return report.difference === null && repeatedBatchWasRecognised ? 0 : 1
-}
-
-/** @returns the exit code: 0 if no request has failed during a rollout, otherwise 1 */
-async function stagesDemo (dist: string, folder: string): Promise<number> {
-  const { port } = await startBuiltNode({ dist, dataDir: join(folder, 'data') })
-  const service = fileURLToPath(new URL('./rollout/service.js', import.meta.url))
-  const impacts = await rolloutDemo({ program: join(dist, 'app/main.js'), service, url: `http://127.0.0.1:${port}`, folder }, print)
-  process.stdout.write(`\n${impactTable(impacts)}`)
-  return impacts.staged.failed + impacts.good.failed === 0 ? 0 : 1
 }
 
 function print (what: string, text: string): void {
