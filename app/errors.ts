@@ -542,6 +542,7 @@ export const errors: ErrorTable = {
     example: { kind: 'keys in one lease', limit: 1000 },
   },
   QUOTA_EXCEEDED: {
+    // As in RFC 4331. Clients would split the request after 413, ask for credentials after 403, and retry after 503.
     status: 507,
     title: 'Tenant quota exceeded',
     detail: ({ tenant, limit, max, current, added }) => {

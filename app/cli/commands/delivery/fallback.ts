@@ -34,8 +34,8 @@ const entriesMax = 10
 
 /**
  * Remembers the values with which a program has run, also on disk: the copy of the replica has only the newest values.
- * Forgets values when the program has run with later ones for the trial time. See docs/decisions/0135.
- * The values of a rollout's trial must never get here.
+ * Forgets values when the program has run with later ones for the trial time. The cause of a crash is unknown, and an
+ * unrelated one must not bring back an old password. The values of a rollout's trial must never get here.
  */
 export class Fallback {
   readonly #path: string | undefined
