@@ -19,6 +19,12 @@ export interface Presence extends Pick<Sighting, 'key' | 'startedAt' | 'reported
   isOpening?: true | undefined
 }
 
+/** A process that is missing with a run of a node. */
+interface Absence {
+  missingWith: Roster
+  awaitedUntil: number
+}
+
 /** The time for a process to open another stream. */
 export const graceMs = 8000
 
@@ -78,17 +84,26 @@ export class Attendance {
     return withoutEarlierTokens(found)
   }
 
-  /** Returns the processes that are missing with a node. */
-  missing (includes: (tenants: number[]) => boolean): Presence[] {
+  /**
+   * Returns the processes that are missing with a node.
+   *
+   * @param isAnswered returns false for a report that has arrived after the answer of its node. Its process then counts
+   * as missing, because a list of the answers would lack it.
+   */
+  missing (includes: (tenants: number[]) => boolean, isAnswered = (_report: Report): boolean => true): Absence[] {
     if (this.#closedAt.size === 0) return []
-    return this.#select(includes).flatMap(([key, sightings]) => {
-      let isCandidate = false
+    return this.#select(includes).flatMap(([key, sightings]): Absence[] => {
+      let left: Roster | undefined
+      const present: Report[] = []
       for (const [roster, each] of sightings) {
-        if (isReporting(each) && this.#responding.has(roster)) return []
-        isCandidate ||= isReporting(each)
+        if (!isReporting(each)) continue
+        if (this.#responding.has(roster)) present.push(each.report!)
+        else left = roster
       }
-      const presence = isCandidate ? this.#presenceOf(key, sightings) : null
-      return presence?.end?.how === 'missing' ? [presence] : []
+      if (left === undefined || present.some(isAnswered)) return []
+      if (present.length > 0) return [{ missingWith: left, awaitedUntil: this.#now + 1000 }]
+      const { end, missingWith } = this.#presenceOf(key, sightings) ?? {}
+      return end?.how === 'missing' ? [{ missingWith: missingWith!, awaitedUntil: end.awaitedUntil }] : []
     })
   }
 

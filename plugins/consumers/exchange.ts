@@ -153,9 +153,9 @@ export class Exchange {
     const responding = rosters.all.filter((each) => rosters.closedAt(each) === undefined && each.heardAt > now() - 3000)
     const missing = new Attendance(rosters, new Set([...responding, this.recorder.roster]), () => true, now())
       .missing((tenants) => tenant === 0 || tenants.includes(tenant))
-    const own = missing.filter(({ missingWith }) => missingWith!.node === nodeId)
+    const own = missing.filter(({ missingWith }) => missingWith.node === nodeId)
     const blindMs = this.blindMsOf(this.recorder.roster)
-    return own.reduce((longest, { end }) => Math.max(longest, end!.awaitedUntil - now()), blindMs)
+    return own.reduce((longest, { awaitedUntil }) => Math.max(longest, awaitedUntil - now()), blindMs)
   }
 }
 

@@ -8,6 +8,7 @@ import { processesOf, type JudgedWrite } from './facts.ts'
 import { Failures } from './failures.ts'
 import { membersOf, type Members } from './members.ts'
 import type { ReadingContext } from './reading.ts'
+import { keyOf, type Report } from './reports.ts'
 import { surveyConsumers } from './survey.ts'
 import type { SurveyRange } from './tenant-survey.ts'
 
@@ -70,10 +71,12 @@ export class Inquiries {
       if (cut !== undefined && cut.awaitedUntil < time) report.lostMs = time - cut.awaitedUntil
     }
     const names = members()
-    for (const { missingWith, end } of attendance.missing(isSelected)) {
-      const name = names.get(missingWith!.node) || missingWith!.node
-      const remainingMs = Math.max(restarted.get(name) ?? 0, end!.awaitedUntil - time)
-      if (attendance.isClosed(missingWith!)) restarted.set(name, remainingMs)
+    let answered: Set<string> | undefined
+    const isAnswered = (report: Report): boolean => (answered ??= new Set(reports.map(keyOf))).has(keyOf(report))
+    for (const { missingWith, awaitedUntil } of attendance.missing(isSelected, isAnswered)) {
+      const name = names.get(missingWith.node) || missingWith.node
+      const remainingMs = Math.max(restarted.get(name) ?? 0, awaitedUntil - time)
+      if (attendance.isClosed(missingWith)) restarted.set(name, remainingMs)
       else if (!unknown.includes(name)) unknown.push(name)
     }
     return { ...await surveyConsumers(reports, reading, query), ...completenessOf(census, query), busy: [] }

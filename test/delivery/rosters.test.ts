@@ -1,8 +1,13 @@
+import { setImmediate } from 'node:timers/promises'
 import { test } from 'tap'
 import { Attendance } from '../../plugins/consumers/attendance.ts'
+import { Exchange } from '../../plugins/consumers/exchange.ts'
+import { Inquiries } from '../../plugins/consumers/inquiries.ts'
 import { Recorder } from '../../plugins/consumers/recorder.ts'
+import { Reports } from '../../plugins/consumers/reports.ts'
 import { RevisionTimes } from '../../plugins/consumers/revision-times.ts'
 import { Rosters } from '../../plugins/consumers/rosters.ts'
+import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
 
 function setUp (placesMax = 100_000) {
@@ -138,4 +143,26 @@ test('limits the processes of one owner, also if they have the same name', async
   for (const id of [1, 2, 3, 4, 5, 6, 1]) codes.push(await report(id))
   t.strictSame(codes.map((code) => code ?? 'accepted'), [...Array(5).fill('accepted'), 'TOO_MANY_READERS', 'accepted'])
   t.equal((await node.post('/verdicts', { tenants: ['acme'], since: 1, until: 1 })).body.cause, 'incomplete')
+})
+
+test('has no complete list that lacks a process which returns during the census', async (t) => {
+  const { now, rosters } = setUp()
+  const report = { name: 'web', instance: '', streamKey: 'web', tenants: [1], revision: 1, inherit: false, intervalSeconds: 5 }
+  new Recorder(rosters, { id: 'earlier', node: 'b', bornAt: 0, lacksPast: false }, now).report(report, '', () => true)
+  const node = await startNode(t)
+  const { app } = node
+  await node.post('/tenants', { name: 'acme' })
+  const [reports, members] = [new Reports(100), () => new Map([['a', 'a'], ['b', 'b']])]
+  async function ask (id: string, query: any) {
+    if (id === 'b') return exchange.answer(query)
+    await setImmediate()
+    reports.add(report, () => true)
+    exchange.recorder.report(report, '', () => true)
+    throw new Error('timeout')
+  }
+  const exchange = new Exchange({ nodeId: 'b', reports, rosters, members, ask, now }, false)
+  const reading = { database: app.database, tail: app.feed.tail, limits: app.config }
+  const inquiries = new Inquiries({ exchange, members, nodeId: 'b', now, timeOf: now, reading })
+  matches(t, await inquiries.list({ tenant: 0 }), { consumers: [], restarted: ['b'], incompleteSeconds: 1 })
+  matches(t, await inquiries.list({ tenant: 0 }), { consumers: [{ name: 'web' }], restarted: [], incompleteSeconds: 0 })
 })
