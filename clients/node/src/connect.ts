@@ -10,8 +10,8 @@ export interface ConnectOptions {
   proxy: Address | null
   certificates: Certificates
   signal: AbortSignal | undefined
-  /** After a restart, the node then serves its other callers first. */
-  isReconnecting: boolean
+  /** An application protocol (ALPN) that marks replicas. In a rush, the node serves its other callers first. */
+  mark: string | null
 }
 
 const connectMs = 10_000
@@ -22,7 +22,7 @@ const headBytesMax = 65_536
  * cluster that has reported it.
  */
 export async function connect (node: Node, options: ConnectOptions): Promise<Socket> {
-  const { proxy, certificates, signal, isReconnecting } = options
+  const { proxy, certificates, signal, mark } = options
   // The reason of a signal can be any value, but the request expects an error of Node.js.
   if (signal?.aborted === true) throw new Error('The request was aborted')
   const { hostname, zone, port, host } = proxy ?? node
@@ -36,7 +36,7 @@ export async function connect (node: Node, options: ConnectOptions): Promise<Soc
     if (proxy !== null && needsTunnel(node)) await openTunnel(socket, node, proxy)
     if (node.isSecure) {
       const servername = net.isIP(node.hostname) === 0 ? node.hostname : ''
-      const protocols = isReconnecting ? { ALPNProtocols: ['http/1.1', 'changewell-reconnect'] } : {}
+      const protocols = mark === null ? {} : { ALPNProtocols: ['http/1.1', mark] }
       socket = tls.connect({ socket, host: node.hostname, servername, ...certificates, ...protocols }).unref()
       await once(socket, 'secureConnect')
     }

@@ -14,6 +14,8 @@ export interface Progress {
   atEnd: boolean
   /** The last trial of this stream. It is valid only with `atEnd`. */
   trial: Trial | null
+  /** Set if the node asks the reader to continue on another node, which needs this text. */
+  move: string | undefined
 }
 
 const closingBrace = 0x7d
@@ -47,7 +49,8 @@ export async function * readFeed (response: IncomingMessage, tenant: Tenant | nu
         trialLinesLeft = head.trial.changes
       } else if (head.progress === undefined) update.add(head, text)
       else if (head.progress.atEnd || update.isEmpty) {
-        yield { update, revision: head.progress.lastRevision, atEnd: head.progress.atEnd, trial }
+        const { lastRevision: revision, atEnd, move } = head.progress
+        yield { update, revision, atEnd, trial, move }
         update = new Update()
       }
     }
@@ -58,7 +61,7 @@ export async function * readFeed (response: IncomingMessage, tenant: Tenant | nu
 }
 
 interface LineHead extends ChangeHead {
-  progress?: { lastRevision: number, atEnd: boolean }
+  progress?: { lastRevision: number, atEnd: boolean, move?: string }
   trial?: { id: string | null, changes: number }
   problem?: Record<string, unknown>
 }

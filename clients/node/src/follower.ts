@@ -1,4 +1,6 @@
+import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
+import { addAbortSignal } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Backoff, pauseLimitMs } from './backoff.ts'
 import type { Copy } from './copy.ts'
@@ -9,6 +11,7 @@ import type { Node } from './nodes.ts'
 import type { GetTenant, RingChoice } from './rings.ts'
 import type { Trial } from './trial.ts'
 import type { Tenant, Update } from './update.ts'
+import { withLimit } from './wait.ts'
 import { warn } from './warn.ts'
 
 export interface FollowerOptions {
@@ -25,6 +28,8 @@ export interface FollowerOptions {
   signal: AbortSignal
   /** Called before each connection, which continues at the revision of the copy. */
   onConnect: () => void
+  /** Called after each catch-up and each move. Resolves when the node has got a report. */
+  onArrival: () => Promise<void>
   /**
    * Called when a node has confirmed the revision. The update contains all changes since the last call. An unchanged
    * trial is the same object as in the last call.
@@ -53,10 +58,14 @@ const retryMsMax = 30_000
 const learntConnectMsMin = 2000
 
 /**
- * The stream waits this long for the connection that reads the addresses of the members. If a node is busy, another
- * connection would take even longer.
+ * The first report and the request for the members use the connection of the catch-up, and the stream waits for it.
+ * If a node is busy, another connection would take even longer. Both limits start at the end of the catch-up.
  */
+const reportMsMax = 3000
 const learnMsMax = 5000
+
+/** Changes wait in the old stream for this time. */
+const moveMsMax = 1000
 
 /** Follows the feed of a tenant. Reconnects after all errors, until the signal aborts. */
 export class Follower {
@@ -71,10 +80,13 @@ export class Follower {
   /** The time of the first error since then, as in `performance.now()`. */
   #failedAt: number | null = null
   #trial: Trial | null = null
+  /** The node of the present attempt or stream. */
+  #node: Node
 
   constructor (options: FollowerOptions) {
     this.#options = options
     this.#backoff = new Backoff(options.http.pauses)
+    this.#node = options.http.nodes.current
   }
 
   async run (): Promise<void> {
@@ -82,11 +94,11 @@ export class Follower {
     while (!signal.aborted) {
       const { current } = http.nodes
       const connectMsMax = Math.max(learntConnectMsMin, this.#pauseLimitMs())
-      const node = current.clusterId === null ? current : { ...current, connectMsMax }
+      this.#node = current.clusterId === null ? current : { ...current, connectMsMax }
       const token = await http.token().catch(() => undefined)
       try {
         onConnect()
-        await this.#connect(node)
+        await this.#connect(this.#node)
       } catch (error) {
         if (signal.aborted) return
         const problem = ChangewellError.from(error)
@@ -97,7 +109,7 @@ export class Follower {
         // A stream ends when its token expires. With a renewed token, this is no failure.
         if (wasConfirmed && problem.status === 401 && await http.token().catch(() => token) !== token) continue
         if (signal.aborted) return
-        http.nodes.skip(node)
+        http.nodes.skip(this.#node)
         onProblem(problem)
         // The program may wait for the first connection, so the other URLs and a reload follow without a pause.
         const quickAttempts = http.nodes.configured.length + (this.#reloadCode === null ? 0 : 1)
@@ -145,45 +157,85 @@ export class Follower {
 
   #get (node: Node, path: string, options: RequestOptions = {}): Promise<IncomingMessage> {
     const { http, signal } = this.#options
-    return http.send(node, path, { ...options, signal, isForCopy: true })
+    return http.send(node, path, { signal, ...options, isForCopy: true })
   }
 
   /** @param since the revision of the copy, or 0 to replace the copy */
   async #follow (node: Node, tenant: Tenant, since: number): Promise<void> {
-    const { clusterId, end } = await this.#catchUp(node, tenant, since)
-    await Promise.race([this.#learnNodes(node), sleep(learnMsMax, undefined, { ref: false })])
-    const changes = await this.#open(node, `/changes?tenant=${tenant.id}&since=${end}`, clusterId)
-    for await (const progress of readFeed(changes, null)) await this.#report(progress)
+    const { http, onArrival } = this.#options
+    const { clusterId, end, isReusable } = await this.#catchUp(node, tenant, since)
+    const learnLimit = sleep(learnMsMax, undefined, { ref: false })
+    const reported = onArrival()
+    if (isReusable) await Promise.race([reported, sleep(reportMsMax, undefined, { ref: false })])
+    await Promise.race([this.#learnNodes(node), learnLimit])
+    const path = `/changes?tenant=${tenant.id}&since=`
+    let stream = await this.#open(node, path + end, clusterId, { headers: { 'changewell-move': 'able' } })
+    for (;;) {
+      stream = await this.#readUntilMove(stream, path, clusterId)
+      http.renewConnections()
+      void onArrival()
+    }
+  }
+
+  /** Closes the stream after a move, and returns the new one. */
+  async #readUntilMove (stream: IncomingMessage, path: string, clusterId: string): Promise<IncomingMessage> {
+    for await (const progress of readFeed(stream, null)) {
+      await this.#report(progress)
+      const { move, revision } = progress
+      const moved = move === undefined ? null : await this.#move(path + revision, clusterId, move)
+      if (moved !== null) return moved
+    }
+    throw closedConnection()
+  }
+
+  /** Opens a stream on another node, which becomes the current one. Returns null if the replica must stay. */
+  async #move (path: string, clusterId: string, move: string): Promise<IncomingMessage | null> {
+    const { http, signal } = this.#options
+    const node = http.nodes.otherThan(this.#node)
+    // Behind a load balancer, only a new connection can reach another node.
+    const options = { headers: { 'changewell-move': move }, hasOwnConnection: true }
+    const stream = await withLimit(signal, moveMsMax, (limit) => Promise.race([
+      this.#open(node, path, clusterId, { ...options, signal: limit }),
+      // A function that returns credentials does not get the signal.
+      once(limit, 'abort').then(() => null),
+    ])).catch(() => null)
+    if (stream === null) return null
+    http.nodes.use(this.#node = node)
+    return addAbortSignal(signal, stream)
   }
 
   /**
    * Reads the feed of the tenant to its end, and returns its cluster and last revision. This is a separate method,
    * because the variables of `#follow` stay in memory as long as its connection is open.
    */
-  async #catchUp (node: Node, tenant: Tenant, since: number): Promise<{ clusterId: string, end: number }> {
+  async #catchUp (
+    node: Node, tenant: Tenant, since: number
+  ): Promise<{ clusterId: string, end: number, isReusable: boolean }> {
     // This feed is complete even if old history was deleted. Only its end is a consistent state.
-    const feed = await this.#open(node, `/tenants/${tenant.id}/changes?since=${since}`, tenant.clusterId, { prefer: 'until-end' })
+    const path = `/tenants/${tenant.id}/changes?since=${since}`
+    const feed = await this.#open(node, path, tenant.clusterId, { headers: { prefer: 'until-end' } })
     const clusterId = clusterOf(feed)
     const steps = readFeed(feed, since === 0 ? { ...tenant, clusterId } : null)
     for await (const progress of steps) {
       const { revision, atEnd } = progress
       if (!atEnd) continue
       // The next request can use the connection of a complete response.
-      if (feed.headers['preference-applied'] === 'until-end') await steps.next().catch(() => {})
+      const isReusable = feed.headers['preference-applied'] === 'until-end'
+      if (isReusable) await steps.next().catch(() => {})
       this.#assertNotOlder(revision, clusterId)
       this.#reloadCode = null
       this.#options.http.nodes.setCluster(clusterId)
       await this.#report(progress)
-      return { clusterId, end: revision }
+      return { clusterId, end: revision, isReusable }
     }
     throw closedConnection()
   }
 
   /** Opens a stream. Fails if the node belongs to another cluster. An empty id matches all clusters. */
-  async #open (node: Node, path: string, clusterId: string, more = {}): Promise<IncomingMessage> {
-    const { headers, inherit } = this.#options
+  async #open (node: Node, path: string, clusterId: string, options: RequestOptions): Promise<IncomingMessage> {
+    const headers = { ...this.#options.headers, ...options.headers, accept: 'application/x-ndjson' }
     try {
-      const response = await this.#get(node, path, { headers: { ...headers, ...more, accept: 'application/x-ndjson' }, inherit })
+      const response = await this.#get(node, path, { ...options, headers, inherit: this.#options.inherit })
       if (isSame(clusterOf(response), clusterId)) return response
       response.destroy()
     } catch (error) {

@@ -52,6 +52,8 @@ export interface RequestOptions {
   inherit?: boolean
   /** True for the feeds and reports of a replica. */
   isForCopy?: boolean
+  /** If true, the request opens a connection that no other request uses. */
+  hasOwnConnection?: boolean
   /** Called just before the request is sent. If the connection fails earlier, no node can have received the request. */
   onSend?: () => void
   /** Called when the node answers the header `Expect: 100-continue`. */
@@ -83,7 +85,10 @@ export class Http {
   readonly #options: ConnectionOptions
   readonly #tokenFile: Source | undefined
   readonly #proxy: Address | null
-  /** A connection to a learnt address is valid only for one cluster, so each cluster has its own pool. */
+  /**
+   * A connection to a learnt address is valid only for one cluster, so each cluster has its own pools. Feeds and
+   * reports share one, and all other requests another.
+   */
   readonly #agents = new Map<string, http.Agent>()
 
   /** @throws TypeError if an option is invalid */
@@ -141,8 +146,18 @@ export class Http {
     return text
   }
 
-  #agentOf ({ isSecure, clusterId }: Node): http.Agent {
-    const name = `${isSecure} ${clusterId}`
+  /** Makes later requests open new connections. Running requests continue, and then close theirs. */
+  renewConnections (): void {
+    for (const agent of this.#agents.values()) {
+      agent.maxFreeSockets = 0
+      for (const socket of Object.values(agent.freeSockets).flat()) socket?.destroy()
+    }
+    this.#agents.clear()
+  }
+
+  #agentOf ({ isSecure, clusterId }: Node, { isForCopy = false, hasOwnConnection }: RequestOptions): http.Agent {
+    if (hasOwnConnection === true) return Object.assign(createAgent(isSecure), { maxFreeSockets: 0 })
+    const name = `${isSecure} ${clusterId} ${isForCopy}`
     if (!this.#agents.has(name)) this.#agents.set(name, createAgent(isSecure))
     return this.#agents.get(name)!
   }
@@ -154,12 +169,12 @@ export class Http {
     const { method = 'GET', headers, body = '', signal, isForCopy = false, onSend, isAlive } = requestOptions
     const url = new URL(node.base + path)
     const authorization = token === undefined ? node.authorization : `Bearer ${token}`
-    const isReconnecting = isForCopy && this.isReconnecting
+    const mark = !isForCopy ? null : this.isReconnecting ? 'changewell-reconnect' : 'changewell-start'
     const options: Connecting = {
       method,
       headers: { ...headers, ...(authorization === undefined ? {} : { authorization }) },
-      agent: this.#agentOf(node),
-      connect: () => connect(node, { proxy: this.#proxy, certificates, signal, isReconnecting }),
+      agent: this.#agentOf(node, requestOptions),
+      connect: () => connect(node, { proxy: this.#proxy, certificates, signal, mark }),
       signal,
       // The agent reuses a connection only for requests with the same certificates.
       ...certificates,

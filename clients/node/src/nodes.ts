@@ -36,6 +36,16 @@ export class Nodes {
     if (isSame(failed, this.current)) this.#position = (this.#position + 1) % this.#order.length
   }
 
+  /** Returns another configured node at random, or the only one. */
+  otherThan (node: Node): Node {
+    return shuffled(this.configured).find((each) => !isSame(each, node)) ?? this.configured[0]!
+  }
+
+  /** Continues with a configured node. */
+  use (node: Node): void {
+    this.#position = this.#order.indexOf(node)
+  }
+
   /** Sets the cluster of the copy, and forgets the addresses that another cluster has reported. */
   setCluster (clusterId: string): void {
     if (clusterId !== this.#clusterId) this.#setLearnt([])

@@ -120,7 +120,6 @@ export class Replica extends EventEmitter<Events> {
   #trialId: string | null = null
   /** The results of the last listeners on which no report depends. */
   #unreported: Array<Promise<unknown>> = []
-  #isNewConnection = false
   #haveAllUrlsFailed = false
 
   private constructor (options: ReplicaOptions, picked: RingChoice | undefined, http = new Http(options)) {
@@ -156,19 +155,13 @@ export class Replica extends EventEmitter<Events> {
       copyName,
       inherit,
       signal: this.#closing.signal,
-      onConnect: () => {
-        this.#isNewConnection = true
-        this.#validation?.forget()
-      },
+      onConnect: () => this.#validation?.forget(),
+      onArrival: () => this.#reporter.restart(),
       onPause: () => {
         this.#haveAllUrlsFailed = true
         for (const check of this.#waiters) check()
       },
-      onProgress: async (revision, update, trial) => {
-        await this.#receive(revision, update, trial)
-        if (this.#isNewConnection) this.#reporter.restart()
-        this.#isNewConnection = false
-      },
+      onProgress: (revision, update, trial) => this.#receive(revision, update, trial),
       onProblem: (problem) => this.#handleProblem(problem),
       onGone: () => this.#publish('gone', this.#problem, this.#clear()),
     })

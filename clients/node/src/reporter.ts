@@ -26,6 +26,7 @@ export class Reporter {
   #timer: NodeJS.Timeout | undefined
   #request: Promise<void> | null = null
   #isDue = false
+  #onReported = (): void => {}
   #closed: Promise<void> | null = null
   /** The goodbye at the natural end of the process. Null again after the next report. */
   #goodbye: Promise<void> | null = null
@@ -51,14 +52,19 @@ export class Reporter {
     if (this.#request === null) this.#schedule()
   }
 
-  /** Reports at once on a new connection. The delays and the open request belong to the earlier one. */
-  restart (): void {
+  /**
+   * Reports at once on a new connection. The delays and the open request belong to the earlier one.
+   *
+   * @returns resolves after this report, unless the reporter closes or restarts first
+   */
+  async restart (): Promise<void> {
     if (this.#closed !== null || this.#isLeaving) return
     this.#abort.abort()
     this.#failures = 0
     this.#notBefore = 0
     this.#isDue = false
     this.request()
+    await new Promise<void>((resolve) => { this.#onReported = resolve })
   }
 
   /** Reports that the consumer has stopped. Gives up if the node is slow. */
@@ -114,13 +120,15 @@ export class Reporter {
   #report (): void {
     this.#isDue = false
     const next = this.#next()
-    if (next === null) return
+    const onReported = this.#onReported
+    if (next === null) return onReported()
     this.#notBefore = performance.now() + gapMs
     this.#goodbye = null
     this.#removeHook ??= onNaturalEnd(() => this.#leave())
     this.#abort = new AbortController()
     this.#request = this.#send(next.tenantId, next.report, this.#abort.signal).then(() => {
       this.#request = null
+      onReported()
       this.#schedule()
     })
   }
