@@ -1,14 +1,16 @@
 import _socket
 import json
+import math
 import random
 import secrets
 import selectors
 import socket
 import ssl
+import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
-from typing import Any
+from typing import Any, Literal
 
 from ._address import Address, parse_address
 from ._credentials import Certificates, Token
@@ -16,6 +18,8 @@ from ._error import ChangewellError
 from ._threads import RLock
 
 CLUSTER_HEADER = "Changewell-Cluster-Id"
+
+Thread = Literal["follower", "reporter"]
 
 _CONNECT_SECONDS = 10
 _HEADERS_SECONDS = 20  # A node can wait 10 seconds for the requested revision.
@@ -46,28 +50,49 @@ class Client:
         # Links the streams to the reports, so that nodes notice when the process ends.
         self._consumer_id = secrets.token_hex(16)
         self.first_consumer_id = self._consumer_id  # Survives a fork, so that a trial picks all workers.
-        # Idle connections save TLS handshakes. The follower has the one for GET, and the reporter for POST.
-        self._kept: dict[str, tuple[Address, HTTPConnection]] = {}
+        # Idle connections save TLS handshakes. With gevent, each one works only in its own thread.
+        self._kept: dict[Thread, tuple[Address, HTTPConnection]] = {}
 
     def use_next_node(self) -> None:
         self.nodes = self.nodes[1:] + self.nodes[:1]
 
-    def call(self, path: str, body: object = None) -> Any:
+    def other_node(self) -> Address:
+        """Return another node at random, or the only one."""
+        return random.SystemRandom().choice(self.nodes[1:] or self.nodes)
+
+    def use_node(self, node: Address) -> None:
+        at = self.nodes.index(node)
+        self.nodes = self.nodes[at:] + self.nodes[:at]
+
+    def call(
+        self, path: str, body: object = None, thread: Thread = "follower", seconds: float = math.inf
+    ) -> Any:
         """Return a parsed response. A request with a body is a POST."""
-        with self.send(path, {"Accept": "application/json"}, body) as response:
+        with self.send(path, {"Accept": "application/json"}, body, thread, seconds) as response:
             return json.loads(response.read(_DOCUMENT_BYTES_MAX))
 
     @contextmanager
-    def send(self, path: str, headers: dict[str, str], body: object = None) -> Iterator[HTTPResponse]:
-        """Yield a successful response, which fails if the node misses a heartbeat."""
-        node, token = self.nodes[0], self.token.read()
-        method = "GET" if body is None else "POST"
+    def send(
+        self,
+        path: str,
+        headers: dict[str, str],
+        body: object = None,
+        thread: Thread = "follower",
+        seconds: float = math.inf,
+        node: Address | None = None,
+    ) -> Iterator[HTTPResponse]:
+        """Yield a successful response, which fails if the node misses a heartbeat.
+
+        `seconds` limits the time for connecting and for the headers.
+        """
+        node, token = node or self.nodes[0], self.token.read()
+        deadline = time.monotonic() + seconds
         headers = {**headers, "Changewell-Consumer": self._consumer_id}
         if authorization := f"Bearer {token}" if token else self._basic or node.authorization:
             headers["Authorization"] = authorization
         with ExitStack() as closing, ExitStack() as stack:
             try:
-                connection = self._reuse(method, node)
+                connection = self._reuse(thread, node, deadline)
                 channel = connection.sock
                 closing.callback(connection.close)
                 closing.callback(self._sockets.discard, channel)
@@ -76,7 +101,7 @@ class Client:
                     stack.callback(self._reporting.discard, channel)
                 if self._is_closed:
                     raise ConnectionAbortedError("the replica was closed")
-                channel.settimeout(_HEADERS_SECONDS)
+                channel.settimeout(_until(deadline, _HEADERS_SECONDS))
                 if body is None:
                     connection.request("GET", node.prefix + path, headers=headers)
                 else:
@@ -89,37 +114,43 @@ class Client:
             if response.status >= 300:
                 raise _error_of(response)
             heartbeat = _seconds_in(response, "Changewell-Heartbeat-Seconds") or _HEARTBEAT_SECONDS_DEFAULT
-            channel.settimeout(heartbeat + _HEARTBEAT_GRACE_SECONDS)
+            if body is None:
+                channel.settimeout(heartbeat + _HEARTBEAT_GRACE_SECONDS)
             yield response
             if response.isclosed() and not response.will_close:
-                self._kept[method] = (node, connection)
+                self._kept[thread] = (node, connection)
                 closing.pop_all()
 
-    def _reuse(self, method: str, node: Address) -> HTTPConnection:
+    def _reuse(self, thread: Thread, node: Address, deadline: float) -> HTTPConnection:
         """Return the connection of the last request if it is still usable, or else a new one."""
-        if method in self._kept:
-            kept_node, connection = self._kept[method]
+        if thread in self._kept:
+            kept_node, connection = self._kept[thread]
             if kept_node == node and not _has_ended(connection):
-                del self._kept[method]
+                del self._kept[thread]
                 return connection
-        self.close_kept(method)
-        return self._connect(node)
+        self.close_kept(thread)
+        if not self.connecting.acquire(timeout=_until(deadline, _HEADERS_SECONDS)):
+            raise TimeoutError("timed out")
+        try:
+            return self._connect(node, _until(deadline, _CONNECT_SECONDS))
+        finally:
+            self.connecting.release()
 
-    def close_kept(self, method: str) -> None:
-        if method in self._kept:
-            _, connection = self._kept.pop(method)
+    def close_kept(self, thread: Thread) -> None:
+        if thread in self._kept:
+            _, connection = self._kept.pop(thread)
             self._sockets.discard(connection.sock)
             connection.close()
 
-    def _connect(self, node: Address) -> HTTPConnection:
-        with self.connecting, ExitStack() as stack:
-            connection = HTTPConnection(node.host, node.port, timeout=_CONNECT_SECONDS)
+    def _connect(self, node: Address, seconds: float) -> HTTPConnection:
+        with ExitStack() as stack:
+            connection = HTTPConnection(node.host, node.port, timeout=seconds)
             if node.is_secure:
                 context = self._certificates.context()
-                if self.is_reconnecting:
-                    # After a restart, the node then serves its other callers first.
-                    context.set_alpn_protocols(["http/1.1", "changewell-reconnect"])
-                connection = HTTPSConnection(node.host, node.port, timeout=_CONNECT_SECONDS, context=context)
+                # In a rush of replicas, the node then serves its other callers first.
+                mark = "changewell-reconnect" if self.is_reconnecting else "changewell-start"
+                context.set_alpn_protocols(["http/1.1", mark])
+                connection = HTTPSConnection(node.host, node.port, timeout=seconds, context=context)
             stack.callback(connection.close)
             connection.connect()
             self._sockets.add(connection.sock)
@@ -147,6 +178,11 @@ class Client:
         while self._sockets:
             with suppress(OSError, TypeError):
                 _socket.socket.close(_plain(self._sockets.pop()))
+
+
+def _until(deadline: float, seconds_max: float) -> float:
+    """Return the remaining seconds, but not 0, which would make a socket non-blocking."""
+    return min(max(deadline - time.monotonic(), 0.001), seconds_max)
 
 
 def _shut_down(channels: set[socket.socket]) -> None:

@@ -23,6 +23,8 @@ class Progress(NamedTuple):
     is_trial_changed: bool
     has_write: bool
     """The feed or the trial had a change, even one that does not affect the copy."""
+    move: str | None = None
+    """Set if the node asks the reader to continue on another node, which needs this text."""
     is_first: bool = False
     """The first state of a connection, which starts from the accepted snapshot."""
     is_reload: bool = False
@@ -50,8 +52,9 @@ def read_feed(response: HTTPResponse, base: Snapshot, earlier_trial: Trial) -> I
         is_trial_changed = trial != earlier_trial
         if at_end or not (is_edited or is_trial_changed):
             snapshot = draft.commit(int(head["progress"]["lastRevision"]), datetime.now(timezone.utc))
+            move = head["progress"].get("move")
             yield Progress(
-                snapshot, trial, at_end, is_edited, is_trial_changed, has_write or is_trial_changed
+                snapshot, trial, at_end, is_edited, is_trial_changed, has_write or is_trial_changed, move
             )
             has_write, earlier_trial = False, trial
     raise ChangewellError("UNREACHABLE", "The node closed the connection")

@@ -1,14 +1,17 @@
 import itertools
+import math
 import random
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
 from dataclasses import replace
 from http.client import HTTPException, HTTPResponse
 
+from ._address import Address
 from ._client import CLUSTER_HEADER, Client, inheritance_unsupported
 from ._error import ChangewellError, is_denial, problem_of
 from ._feed import Progress, read_feed
+from ._reporter import Reporter
 from ._snapshot import Origin, Snapshot, has_copy
 from ._state import State
 from ._target import Target
@@ -17,15 +20,24 @@ from ._trial import without_trial
 _RELOAD_CODES = ("HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "INHERITANCE_CHANGED")
 _RETRY_SECONDS_MAX = 30
 _DENIED_RETRY_SECONDS_MAX = 300  # A denial usually remains until an administrator acts.
+_MOVE_SECONDS_MAX = 1  # Changes wait in the old stream for this time.
 
 
 class Follower:
     """Reads the feed of a tenant, and reconnects after all errors."""
 
-    def __init__(self, client: Client, target: Target, state: State, announcement: str | None) -> None:
+    def __init__(
+        self,
+        client: Client,
+        target: Target,
+        state: State,
+        reporter: Reporter | None,
+        announcement: str | None,
+    ) -> None:
         self._client = client
         self._target = target
         self._state = state
+        self._reporter = reporter
         self._announcement = announcement  # The value of Changewell-Trials.
         self._reload_code: str | None = None  # The error after which the copy must be replaced.
         self._failed_at: float | None = None  # The first error since the last working connection.
@@ -41,7 +53,7 @@ class Follower:
                 self._connect()
             except Exception as error:
                 problem = problem_of(error)
-            self._client.close_kept("GET")
+            self._client.close_kept("follower")
             # A stream ends when its token expires. This is a failure only if the next token fails too.
             has_renewal_failed: bool = is_renewal and self._state.snapshot.confirmed_at == confirmed_at
             is_renewal = (
@@ -98,24 +110,53 @@ class Follower:
                 raise
 
     def _follow(self, base: Snapshot) -> None:
-        end = self._catch_up(base)
-        base = end.snapshot
-        with self._open(f"/changes?tenant={base._origin.tenant_id}&since={base.revision}", base) as response:
-            for progress in read_feed(response, base, end.trial):
-                self._state.advance(progress)
+        at = self._catch_up(base)
+        with ExitStack() as stream:
+            response = stream.enter_context(self._open_history(at.snapshot, "able"))
+            while True:
+                for progress in read_feed(response, at.snapshot, at.trial):
+                    self._state.advance(progress)
+                    if progress.move and (moved := self._move(stream, progress.snapshot, progress.move)):
+                        response, at = moved, progress
+                        break
+
+    def _move(self, stream: ExitStack, head: Snapshot, move: str) -> HTTPResponse | None:
+        """Replace the stream with one from another node. Return None if the replica must stay."""
+        # Behind a load balancer, only a new connection can reach another node.
+        self._client.close_kept("follower")
+        node, attempt = self._client.other_node(), ExitStack()
+        try:
+            response = attempt.enter_context(self._open_history(head, move, _MOVE_SECONDS_MAX, node))
+        except Exception:
+            return None
+        stream.close()
+        stream.enter_context(attempt)
+        self._client.use_node(node)
+        if not self._state.left.is_set():
+            self._client.abort_report()
+        self._state.report_now.set()
+        self._state.report_due.set()
+        return response
+
+    def _open_history(
+        self, head: Snapshot, move: str, seconds: float = math.inf, node: Address | None = None
+    ) -> AbstractContextManager[HTTPResponse]:
+        path = f"/changes?tenant={head._origin.tenant_id}&since={head.revision}"
+        return self._open(path, head, {"Changewell-Move": move}, seconds, node)
 
     def _catch_up(self, base: Snapshot) -> Progress:
         """Read the feed of the tenant, which is complete even if old history was deleted."""
         cluster_id, tenant_id = base._origin
         path = f"/tenants/{tenant_id}/changes?since={base.revision}"
-        with self._open(path, base, Prefer="until-end") as response:
+        with self._open(path, base, {"Prefer": "until-end"}) as response:
             cluster_id = response.getheader(CLUSTER_HEADER, cluster_id)
             base = self._state.adopt(replace(base, _origin=Origin(cluster_id, tenant_id)))
             # Only the end of this feed is a consistent state.
             feed = read_feed(response, base, self._state.snapshot._trial)
             end = next(progress for progress in feed if progress.at_end)
-            if response.getheader("Preference-Applied") == "until-end":
-                # The next stream can use the connection of a complete response.
+            is_reusable = response.getheader("Preference-Applied") == "until-end"
+            if is_reusable:
+                # The next request can use the connection of a complete response.
                 with suppress(OSError, HTTPException):
                     response.read(1)
         # A node that is behind must not replace a newer copy. Only a restore can lower the revision.
@@ -129,18 +170,27 @@ class Follower:
         if self._has_connected:
             self._client.abort_report()
         self._has_connected = True
-        self._state.advance(end._replace(is_first=True, is_reload=base.revision == 0))
+        with self._reporter.reporting_first() if self._reporter and is_reusable else nullcontext():
+            self._state.advance(end._replace(is_first=True, is_reload=base.revision == 0))
         return end
 
     @contextmanager
-    def _open(self, path: str, base: Snapshot, **headers: str) -> Iterator[HTTPResponse]:
+    def _open(
+        self,
+        path: str,
+        base: Snapshot,
+        headers: dict[str, str],
+        seconds: float = math.inf,
+        node: Address | None = None,
+    ) -> Iterator[HTTPResponse]:
         """Start a stream, unless the node belongs to another cluster."""
         if self._state.inherit:
             path += "&inherit=true"
         if self._announcement is not None:
             headers["Changewell-Trials"] = self._announcement
+        headers["Accept"] = "application/x-ndjson"
         try:
-            with self._client.send(path, {"Accept": "application/x-ndjson", **headers}) as response:
+            with self._client.send(path, headers, seconds=seconds, node=node) as response:
                 _check_cluster(response.getheader(CLUSTER_HEADER, ""), base)
                 if self._state.inherit and response.getheader("Changewell-Inherit") != "true":
                     raise inheritance_unsupported()

@@ -197,11 +197,11 @@ class Replica:
     def _connect(self, *, has_trials: bool, is_reporting: bool) -> None:
         """A process must not report if its usual end looks like a crash, because that aborts rollouts."""
         announcement = self._state.consumer.announcement(self._client.first_consumer_id)
-        start_thread(
-            Follower(self._client, self._target, self._state, announcement if has_trials else None).run
-        )
-        if is_reporting:
-            self._reporter_ended = start_thread(Reporter(self._client, self._state).run)
+        reporter = Reporter(self._client, self._state) if is_reporting else None
+        trials = announcement if has_trials else None
+        start_thread(Follower(self._client, self._target, self._state, reporter, trials).run)
+        if reporter is not None:
+            self._reporter_ended = start_thread(reporter.run)
 
     @property
     def snapshot(self) -> Snapshot:
