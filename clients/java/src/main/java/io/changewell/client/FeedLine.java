@@ -28,12 +28,15 @@ final class FeedLine {
     final boolean atEnd;
     /** Null for all other lines. */
     final TrialStart trial;
+    /** Null unless the node asks the reader to continue on another node, which needs this text. */
+    final String move;
 
-    private FeedLine(Edit edit, long revision, boolean isProgress, boolean atEnd) {
-        this(edit, revision, isProgress, atEnd, null);
+    private FeedLine(Edit edit, long revision) {
+        this(edit, revision, false, false, null, null);
     }
 
-    private FeedLine(Edit edit, long revision, boolean isProgress, boolean atEnd, TrialStart trial) {
+    private FeedLine(Edit edit, long revision, boolean isProgress, boolean atEnd, TrialStart trial, String move) {
+        this.move = move;
         this.trial = trial;
         this.edit = edit;
         this.revision = revision;
@@ -72,14 +75,15 @@ final class FeedLine {
         if (put != null) return put;
         Map<String, Object> members = membersOf(line);
         if (members.get("progress") instanceof Map<?, ?> progress) {
-            return new FeedLine(null, (Long) progress.get("lastRevision"), true, (Boolean) progress.get("atEnd"));
+            return new FeedLine(null, (Long) progress.get("lastRevision"), true, (Boolean) progress.get("atEnd"),
+                null, (String) progress.get("move"));
         }
         if (members.get("trial") instanceof Map<?, ?> trial) {
             TrialStart start = new TrialStart((String) trial.get("id"), (Long) trial.get("changes"));
-            return new FeedLine(null, 0, false, false, start);
+            return new FeedLine(null, 0, false, false, start, null);
         }
         if (members.containsKey("problem")) throw ChangewellException.of(Json.members(members.get("problem")), 0);
-        return new FeedLine(edit(members, line), (Long) members.get("revision"), false, false);
+        return new FeedLine(edit(members, line), (Long) members.get("revision"));
     }
 
     /** Much faster than the JSON reader. Returns null unless the line is a put without expiry and escaped names. */
@@ -104,7 +108,7 @@ final class FeedLine {
         long timestamp = milliseconds(line.substring(time, time + TIME_LENGTH));
         Row row = new Row(dataOf(line), revision, timestamp, source, null);
         Edit put = new Edit.Put(line.substring(collection, key - KEY.length()), line.substring(key, keyEnd), row);
-        return new FeedLine(put, revision, false, false);
+        return new FeedLine(put, revision);
     }
 
     private static boolean hasExpiry(String members) {

@@ -1,6 +1,7 @@
 package io.changewell.client;
 
 import java.net.http.HttpRequest;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -16,13 +17,17 @@ final class Follower implements Runnable {
     private static final Set<String> RELOAD_CODES =
         Set.of("HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "INHERITANCE_CHANGED");
     /**
-     * The stream waits this long for the connection that reads the addresses of the members. If a node is busy, another
-     * connection would take even longer.
+     * The first report and the request for the members use the connection of the catch-up, and the stream waits for it.
+     * If a node is busy, another connection would take even longer. Both limits start at the end of the catch-up.
      */
+    private static final long REPORT_MS_MAX = 3_000;
     private static final long LEARN_MS_MAX = 5_000;
+    /** Changes wait in the old stream for this time. */
+    private static final Duration MOVE_MAX = Duration.ofSeconds(1);
+    private static final String MOVE_HEADER = "Changewell-Move";
 
-    /** The committed data and the trial that a node has sent. */
-    private record State(Copy committed, Trial trial) {}
+    /** The committed data and the trial that a node has sent, and whether its connection is still open. */
+    private record State(Copy committed, Trial trial, boolean isReusable) {}
 
     private final Http http;
     private final String tenant;
@@ -34,6 +39,8 @@ final class Follower implements Runnable {
     private final Reporter reporter;
     private final boolean clearIfForbidden;
     private final Backoff backoff;
+    /** The node of the present attempt or stream. */
+    private Node source;
     /** The error that requires a reload, or null. */
     private String reloadCode;
     private boolean hasConnected;
@@ -58,11 +65,11 @@ final class Follower implements Runnable {
     public void run() {
         try {
             for (long attempts = 1; !live.isClosed(); attempts++) {
-                Node node = http.nodes.current();
+                source = http.nodes.current();
                 String token = http.tokenOrNull();
                 try {
-                    backoff.checkInTime(node);
-                    follow(node);
+                    backoff.checkInTime(source);
+                    follow(source);
                 } catch (RuntimeException | Error error) {
                     // Also after an OutOfMemoryError, the status must not stay CURRENT.
                     ChangewellException problem = ChangewellException.of(error);
@@ -70,12 +77,12 @@ final class Follower implements Runnable {
                     isConfirmed = false;
                     // A stream ends when its token expires. With a renewed token, this is no failure.
                     if (wasConfirmed && problem.status() == 401 && !Objects.equals(token, http.tokenOrNull())) continue;
-                    http.nodes.skip(node);
+                    http.nodes.skip(source);
                     handle(problem);
                     // The program may wait for the first connection, so the other URLs and a reload follow at once.
                     int quickAttempts = http.nodes.configured + (reloadCode == null ? 0 : 1);
                     if (!hasConnected && attempts < quickAttempts) continue;
-                    http.isReconnecting = live.view().copy.identity != null;
+                    http.setReconnecting(live.view().copy.identity != null);
                     live.allUrlsFailed.complete(null);
                     backoff.pause(problem);
                 }
@@ -134,16 +141,18 @@ final class Follower implements Runnable {
         http.nodes.setCluster(copy.identity.clusterId());
         if (isReload || !live.hasAccepted(copy, loaded.trial)) offer(copy, loaded.trial);
         else live.publish(old.at(copy.revision), false);
-        reporter.restart();
+        CountDownLatch reported = reporter.restart();
         reloadCode = null;
         hasConnected = true;
         isConfirmed = true;
+        long learnEnd = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(LEARN_MS_MAX);
+        if (loaded.isReusable) reported.await(REPORT_MS_MAX, TimeUnit.MILLISECONDS);
         CountDownLatch learnt = new CountDownLatch(1);
         Mailbox.THREADS.execute(() -> {
             findNodes(node);
             learnt.countDown();
         });
-        learnt.await(LEARN_MS_MAX, TimeUnit.MILLISECONDS);
+        learnt.await(learnEnd - System.nanoTime(), TimeUnit.NANOSECONDS);
         publishSteps(node, "/changes?tenant=" + id + "&since=", loaded);
     }
 
@@ -171,17 +180,17 @@ final class Follower implements Runnable {
     private State load(Node node, String path, Copy start) throws InterruptedException {
         List<Edit> edits = new ArrayList<>();
         Trial trial = Trial.NONE;
-        try (Response response = getFeed(node, path + start.revision, "Prefer", "until-end")) {
+        try (Response response = http.send(node, feed(node, path, start).header("Prefer", "until-end"))) {
             check(response, start);
             while (true) {
                 FeedLine line = next(response);
                 if (line.edit != null) edits.add(line.edit);
                 if (line.trial != null) trial = readTrial(response, line.trial);
                 if (!line.atEnd) continue;
-                response.finish();
+                boolean isReusable = response.finish();
                 Copy copy = start.apply(edits, line.revision);
                 String clusterId = Objects.requireNonNullElse(response.clusterId(), "");
-                return new State(copy.identity.clusterId() != null ? copy : copy.of(clusterId), trial);
+                return new State(copy.identity.clusterId() != null ? copy : copy.of(clusterId), trial, isReusable);
             }
         }
     }
@@ -194,7 +203,8 @@ final class Follower implements Runnable {
         Trial trial = Trial.NONE;
         List<Edit> edits = new ArrayList<>();
         boolean hasWrite = false;
-        try (Response response = getFeed(node, path + copy.revision)) {
+        Response response = http.send(node, feed(node, path, copy).header(MOVE_HEADER, "able"));
+        try {
             check(response, copy);
             while (true) {
                 FeedLine line = next(response);
@@ -220,8 +230,36 @@ final class Follower implements Runnable {
                 boolean isUrgent = wasRejected || live.trialRejection != trialRejection;
                 if ((hasWrite || hasNewTrial) && (isUrgent || !isEarly)) reporter.request();
                 hasWrite = false;
+                Response moved = line.move == null ? null : move(path, copy, line.move);
+                if (moved == null) continue;
+                response.close();
+                response = moved;
+                trial = Trial.NONE;
+                reporter.restart();
             }
+        } finally {
+            response.close();
         }
+    }
+
+    /** Opens a stream on another node, which becomes the current one. Returns null if the replica must stay. */
+    private Response move(String path, Copy copy, String move) throws InterruptedException {
+        Node node = http.nodes.otherThan(source);
+        Response response = null;
+        try {
+            response = http.sendMove(node, feed(node, path, copy).header(MOVE_HEADER, move), MOVE_MAX);
+            // An unread error closes its connection, which the next attempt must not use.
+            if (response.status == 200) {
+                check(response, copy);
+                http.finishMove(node);
+                source = node;
+                return response;
+            }
+        } catch (RuntimeException failed) {
+            // The node repeats its request.
+        }
+        if (response != null) response.close();
+        return null;
     }
 
     /** Throws ChangewellException if the feed does not continue the copy. */
@@ -252,11 +290,11 @@ final class Follower implements Runnable {
         return line;
     }
 
-    private Response getFeed(Node node, String path, String... headers) throws InterruptedException {
-        HttpRequest.Builder request = request(node, inherit ? path + "&inherit=true" : path);
-        if (headers.length > 0) request.headers(headers);
+    /** @param path ends with {@code since=} */
+    private HttpRequest.Builder feed(Node node, String path, Copy since) {
+        HttpRequest.Builder request = request(node, path + since.revision + (inherit ? "&inherit=true" : ""));
         if (live.consumer != null) request.header(ConsumerState.TRIALS_HEADER, live.consumer.announcement());
-        return http.send(node, request);
+        return request;
     }
 
     private Response get(Node node, String path) throws InterruptedException {

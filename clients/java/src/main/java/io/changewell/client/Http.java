@@ -29,13 +29,16 @@ import javax.net.ssl.SSLHandshakeException;
 final class Http {
     /** A node can wait ten seconds until it has the requested revision. */
     private static final Duration HEADERS_MAX = Duration.ofSeconds(20);
+    private static final String START_MARK = "changewell-start";
 
     final Nodes nodes;
-    /** True after a pause of the replica that uses this object, unless the program waits for its first copy. */
-    volatile boolean isReconnecting;
+    /** The mark of new connections. Null unless they are for the feeds and reports of a replica. */
+    private volatile String mark;
     private final Callable<String> token;
     /** Null for a local replica, which sends no requests. */
-    private final Tls tls;
+    private volatile Tls tls;
+    /** Has the connections of the next move, or is null. Failed attempts share it, because it has a thread. */
+    private Tls spare;
 
     /** @param token returns the bearer token, or null */
     Http(Nodes nodes, Callable<String> token, Tls tls) {
@@ -46,7 +49,27 @@ final class Http {
 
     /** Returns an object for the feeds and reports of a replica. Its writes must not wait with these requests. */
     Http forReplica() {
-        return new Http(nodes, token, tls);
+        Http http = new Http(nodes, token, tls);
+        http.mark = START_MARK;
+        return http;
+    }
+
+    /** @param isReconnecting true after a pause of the replica, unless the program waits for its first copy */
+    void setReconnecting(boolean isReconnecting) {
+        mark = isReconnecting ? "changewell-reconnect" : START_MARK;
+    }
+
+    /** Like {@link #send}, but on a new connection to a configured node, and without a repetition. */
+    Response sendMove(Node node, HttpRequest.Builder request, Duration timeout) throws InterruptedException {
+        if (spare == null) spare = tls.separate();
+        return sendOnce(spare, node, request, timeout);
+    }
+
+    /** Leaves the earlier connections after a move. HttpClient cannot close idle ones, so their node does. */
+    void finishMove(Node node) {
+        nodes.use(node);
+        tls = spare;
+        spare = null;
     }
 
     /** Escapes a name for a path or query. */
@@ -131,22 +154,23 @@ final class Http {
      * @throws ChangewellException if the connection fails
      */
     Response send(Node node, HttpRequest.Builder request) throws InterruptedException {
-        Response response = sendOnce(node, request);
-        return renewToken(request, response) ? sendOnce(node, request) : response;
+        Response response = sendOnce(tls, node, request, HEADERS_MAX);
+        return renewToken(request, response) ? sendOnce(tls, node, request, HEADERS_MAX) : response;
     }
 
-    private Response sendOnce(Node node, HttpRequest.Builder request) throws InterruptedException {
-        checkCluster(node, HEADERS_MAX);
+    private Response sendOnce(Tls clients, Node node, HttpRequest.Builder request, Duration timeout)
+            throws InterruptedException {
+        checkCluster(node, timeout);
         CompletableFuture<HttpResponse<Response>> exchange =
-            tls.client(node, isReconnecting).sendAsync(request.build(), Response::new);
+            clients.client(node, mark).sendAsync(request.build(), Response::new);
         try {
             // Since Java 26, the timeout of a request also covers the body, which never ends for a feed.
-            return ofSameCluster(node, exchange.get(HEADERS_MAX.toSeconds(), TimeUnit.SECONDS).body());
+            return ofSameCluster(node, exchange.get(timeout.toSeconds(), TimeUnit.SECONDS).body());
         } catch (TimeoutException error) {
             exchange.cancel(true);
             // The headers can arrive at this moment.
             exchange.thenAccept(late -> late.body().close());
-            throw explain(node, new HttpTimeoutException("no response within 20 seconds"));
+            throw explain(node, new HttpTimeoutException("no response within " + timeout.toSeconds() + " seconds"));
         } catch (ExecutionException error) {
             throw explain(node, error.getCause());
         } catch (InterruptedException closed) {
@@ -179,7 +203,7 @@ final class Http {
 
     private Response exchange(Node node, HttpRequest.Builder request) throws InterruptedException {
         try {
-            return tls.client(node, isReconnecting).send(request.build(), Response::new).body();
+            return tls.client(node, mark).send(request.build(), Response::new).body();
         } catch (IOException | IllegalArgumentException error) {
             throw explain(node, Objects.requireNonNullElse(error.getCause(), error));
         }

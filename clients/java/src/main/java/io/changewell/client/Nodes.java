@@ -5,6 +5,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * The nodes of the cluster. All requests use the same node until it fails. Clients start with a random node, so that
@@ -49,6 +50,17 @@ final class Nodes {
     /** Continues with the next node, unless another request has already done so. */
     synchronized void skip(Node failed) {
         if (failed.equals(current())) position = (position + 1) % all.size();
+    }
+
+    /** Returns another configured node at random, or the only one. */
+    synchronized Node otherThan(Node node) {
+        List<Node> others = all.subList(0, configured).stream().filter(each -> !each.equals(node)).toList();
+        return others.isEmpty() ? node : others.get(ThreadLocalRandom.current().nextInt(others.size()));
+    }
+
+    /** Continues with a configured node. */
+    synchronized void use(Node node) {
+        position = all.indexOf(node);
     }
 
     /** Sets the cluster of the copy, and forgets the addresses that another cluster has reported. */

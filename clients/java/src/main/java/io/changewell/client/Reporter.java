@@ -3,6 +3,7 @@ package io.changewell.client;
 import io.changewell.client.ConsumerState.Ending;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -35,6 +36,8 @@ final class Reporter {
     private Future<?> timer = CompletableFuture.completedFuture(null);
     /** The last request. */
     private CompletableFuture<Void> request = CompletableFuture.completedFuture(null);
+    /** Opens after the first report since the last restart. */
+    private CountDownLatch reported = new CountDownLatch(0);
     private boolean isSending;
     private boolean isDue;
     private boolean isClosing;
@@ -65,23 +68,29 @@ final class Reporter {
         if (!isSending) schedule();
     }
 
-    /** Reports at once on a new connection. The delays and the open request belong to the earlier one. */
-    synchronized void restart() {
-        if (live.consumer == null || isClosing) return;
+    /**
+     * Reports at once on a new connection. The delays and the open request belong to the earlier one.
+     *
+     * @return a latch that opens after this report, unless the reporter closes or restarts first
+     */
+    synchronized CountDownLatch restart() {
+        if (live.consumer == null || isClosing) return new CountDownLatch(0);
+        reported = new CountDownLatch(1);
         failures = 0;
         notBeforeMs = nowMs();
         isDue = true;
         isOutdated = isSending;
         if (sender != null) sender.interrupt();
         if (!isSending) schedule();
+        return reported;
     }
 
     /** Says goodbye while the JVM ends. */
     synchronized CompletableFuture<Void> leave() {
         boolean wasClosing = isClosing;
-        CompletableFuture<Void> reported = close(Ending.STOPPED);
+        CompletableFuture<Void> goodbye = close(Ending.STOPPED);
         hasLeft = !wasClosing;
-        return reported;
+        return goodbye;
     }
 
     /**
@@ -133,7 +142,11 @@ final class Reporter {
         if (isSending || isClosing) return;
         isDue = false;
         Subject subject = subject();
-        if (subject == null) return;
+        CountDownLatch done = reported;
+        if (subject == null) {
+            done.countDown();
+            return;
+        }
         isSending = true;
         notBeforeMs = nowMs() + GAP_MS;
         if (!hasExitHook) ExitHook.add(this);
@@ -143,6 +156,7 @@ final class Reporter {
                 sender = Thread.currentThread();
             }
             send(subject, Ending.NONE);
+            done.countDown();
         }, Mailbox.THREADS);
     }
 

@@ -130,12 +130,13 @@ final class Response implements BodySubscriber<Response>, AutoCloseable {
         return true;
     }
 
-    /** Reads the end of a stream that the node ends itself, so that the next request can use the connection. */
-    void finish() throws InterruptedException {
+    /** Reads the end of a stream that the node ends itself. Returns true if the next request can use the connection. */
+    boolean finish() throws InterruptedException {
         try {
-            if (headers.firstValue("Preference-Applied").orElse("").equals("until-end")) next();
+            return headers.firstValue("Preference-Applied").orElse("").equals("until-end") && next() == null;
         } catch (ChangewellException lost) {
             // The data is complete.
+            return false;
         }
     }
 

@@ -24,7 +24,7 @@ import javax.net.ssl.X509TrustManager;
 /** Creates the HTTP client with the configured PEM files. Renewed files are used from the next request on. */
 final class Tls {
     /** @param host empty unless the host needs a {@link HostTrustManager} */
-    private record Use(String host, boolean isReconnecting) {}
+    private record Use(String host, String mark) {}
 
     /** All clients without PEM files share the threads of these HttpClients. */
     private static final Map<Use, HttpClient> SHARED = new HashMap<>();
@@ -32,6 +32,7 @@ final class Tls {
     private final Path ca;
     private final Path certificate;
     private final Path key;
+    private boolean canShare = true;
     /** The content of the files from which the clients were created. */
     private List<String> files = List.of();
     private final Map<Use, HttpClient> clients = new HashMap<>();
@@ -43,10 +44,17 @@ final class Tls {
         this.key = key;
     }
 
+    /** Returns an object with its own connections. Only a new HttpClient is certain to open a new one. */
+    Tls separate() {
+        Tls separate = new Tls(ca, certificate, key);
+        separate.canShare = false;
+        return separate;
+    }
+
     private static HttpClient build(SSLContext context, Use use) {
         // With HTTP/2, a dead connection would also be used for the next requests.
         return HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(Duration.ofSeconds(10))
-            .sslContext(use.isReconnecting() ? new ReconnectContext(context) : context).build();
+            .sslContext(use.mark() == null ? context : new MarkedContext(context, use.mark())).build();
     }
 
     private static synchronized HttpClient shared(Use use) throws GeneralSecurityException {
@@ -54,13 +62,21 @@ final class Tls {
         return SHARED.get(use);
     }
 
-    /** Throws ChangewellException if a file is missing or invalid. */
-    synchronized HttpClient client(Node node, boolean isReconnecting) {
+    /**
+     * Throws ChangewellException if a file is missing or invalid.
+     *
+     * @param mark see {@link MarkedContext}; can be null
+     */
+    synchronized HttpClient client(Node node, String mark) {
         boolean isSecure = node.scheme().equals("https");
         String host = isSecure && !node.isValidInUri() ? node.host() : "";
-        Use use = new Use(host, isSecure && isReconnecting);
+        Use use = new Use(host, isSecure ? mark : null);
         try {
-            if (ca == null && certificate == null && host.isEmpty()) return shared(use);
+            if (ca == null && certificate == null && host.isEmpty()) {
+                if (canShare) return shared(use);
+                if (!clients.containsKey(use)) clients.put(use, build(SSLContext.getDefault(), use));
+                return clients.get(use);
+            }
             List<String> current = new ArrayList<>();
             for (Path file : new Path[] {ca, certificate, key}) current.add(file == null ? "" : Files.readString(file));
             if (!current.equals(files)) clients.clear();

@@ -16,23 +16,27 @@ import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManager;
 
 /**
- * Marks connections with an application protocol (ALPN). After a restart, a node then serves its other callers first.
+ * Marks connections with an application protocol (ALPN). In a rush of replicas, a node serves other callers first.
  * HttpClient drops the protocols from its parameters, so only the engine can add them. All other calls pass through.
  */
-final class ReconnectContext extends SSLContext {
-    ReconnectContext(SSLContext context) {
-        super(new Spi(context), context.getProvider(), context.getProtocol());
+final class MarkedContext extends SSLContext {
+    MarkedContext(SSLContext context, String mark) {
+        super(new Spi(context, mark), context.getProvider(), context.getProtocol());
     }
 
     private static final class Spi extends SSLContextSpi {
         private final SSLContext inner;
+        private final String mark;
 
-        Spi(SSLContext inner) { this.inner = inner; }
+        Spi(SSLContext inner, String mark) {
+            this.inner = inner;
+            this.mark = mark;
+        }
 
         @Override protected SSLEngine engineCreateSSLEngine(String host, int port) {
-            return new Engine(inner.createSSLEngine(host, port));
+            return new Engine(inner.createSSLEngine(host, port), mark);
         }
-        @Override protected SSLEngine engineCreateSSLEngine() { return new Engine(inner.createSSLEngine()); }
+        @Override protected SSLEngine engineCreateSSLEngine() { return new Engine(inner.createSSLEngine(), mark); }
         @Override protected void engineInit(KeyManager[] keys, TrustManager[] trust, SecureRandom random) {
             throw new UnsupportedOperationException("The context is already initialized.");
         }
@@ -54,14 +58,16 @@ final class ReconnectContext extends SSLContext {
 
     private static final class Engine extends SSLEngine {
         private final SSLEngine inner;
+        private final String mark;
 
-        Engine(SSLEngine inner) {
+        Engine(SSLEngine inner, String mark) {
             super(inner.getPeerHost(), inner.getPeerPort());
+            this.mark = mark;
             this.inner = inner;
         }
 
         @Override public void setSSLParameters(SSLParameters parameters) {
-            parameters.setApplicationProtocols(new String[] {"http/1.1", "changewell-reconnect"});
+            parameters.setApplicationProtocols(new String[] {"http/1.1", mark});
             inner.setSSLParameters(parameters);
         }
 
