@@ -1,9 +1,11 @@
 import type { Socket } from 'node:net'
+import { matches } from '../../test/support/matches.ts'
 import { startNode, type TestNode } from '../../test/support/node.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import { startSharedNode, testClients } from './case.ts'
 import { FaultProxy, hangUp, problem, respond, silence, type Exchange } from './fault-proxy.ts'
 import type { Replica } from './replica.ts'
+import { Rollout, Service } from './service.ts'
 import { Tenant } from './tenant.ts'
 
 const shared = await startSharedNode()
@@ -85,6 +87,53 @@ testClients('moves its stream and its reports to new connections behind one URL'
   await waitFor(async () => (await node.get(path)).body.counts.current === 1, 'the next confirmation')
   t.strictSame(await keysIn(replica), ['before', 'after'])
   t.equal(catchUpsOf(proxy), 1)
+})
+
+testClients('keeps its trial and a rejected state through a move', async (t, adapter) => {
+  const node = await startNode(t)
+  const tenant = await Tenant.create(node)
+  const picked = await new Service(t, tenant, { rejectText: '"bad"' }).add(adapter)
+  const { replica, proxy, reports } = picked
+  async function move (): Promise<void> {
+    await waitFor(() => node.app.feed.streams === 1, 'the stream')
+    const { length } = reports
+    await askUntilMoved(node, 'all')
+    await waitFor(() => reports.length > length, 'a report after the move')
+  }
+
+  const revision = await tenant.put('first', 'bad')
+  const { rejected } = await picked.reported((report) => report.rejected?.revision === revision)
+  await move()
+  t.strictSame(reports.at(-1)!.rejected, rejected)
+  matches(t, await replica.status(), { state: 'stale', problem: { code: 'REJECTED' } })
+  await tenant.put('held', 1)
+  const repaired = await tenant.put('first', 2)
+  t.strictSame(await picked.changes(2), ['settings/first: 2', 'settings/held: 1'])
+  await picked.reported((report) => report.revision >= repaired && report.rejected === undefined)
+
+  const rollout = await Rollout.start(t, tenant, [{ key: 'first', data: 3 }], 5)
+  t.strictSame(await picked.changes(), ['settings/first: 3'])
+  const { trial } = await picked.reported((report) => report.trial !== undefined)
+  const { length } = reports
+  await move()
+  t.equal(reports[length]!.trial, trial)
+  await rollout.reached('applied')
+  await tenant.put('mark', 1)
+  t.strictSame(await picked.changes(), ['settings/mark: 1'], 'the value of the trial has never left')
+  t.equal(catchUpsOf(proxy), 1)
+})
+
+testClients('ends both streams if it closes during a move', async (t, adapter) => {
+  const node = await startNode(t)
+  const tenant = await Tenant.create(node)
+  const proxy = await FaultProxy.open(t, node.url)
+  const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
+  await waitFor(() => node.app.feed.streams === 1, 'the stream')
+  const attempt = new Promise<Exchange>((resolve) => { proxy.nextFault = resolve })
+  node.app.feed.listStreams()[0]!.askToMove('all')
+  const { request: { socket } } = await attempt
+  await replica.call('close')
+  await t.resolves(waitFor(() => socket.destroyed && node.app.feed.streams === 0, 'the end of both streams'))
 })
 
 testClients('catches up, reports and follows on one connection', async (t, adapter) => {

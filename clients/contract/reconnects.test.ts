@@ -56,10 +56,10 @@ testClients('lets other callers go first, and starting replicas too when it reco
   t.strictSame(proxy.kinds(), ['read starts', 'report starts'])
   proxy.disconnect()
   await replica.reached(await tenant.put('key', 2))
-  await waitFor(() => proxy.kinds().includes('read waits'), 'the next stream')
-  // A report can have opened a connection before the replica has noticed the loss.
-  proxy.disconnect()
   await replica.reached(await tenant.put('key', 3))
+  // A report can have opened the present connection before the replica has noticed the loss.
+  proxy.disconnect()
+  await replica.reached(await tenant.put('key', 4))
   await waitFor(() => proxy.kinds().length >= 2, 'a stream and a report')
   t.strictSame(proxy.kinds(), ['read waits', 'report waits'])
 })
