@@ -13,6 +13,19 @@ const entry = 'app/main.ts'
 /** These modules open a database or start a node. */
 const packageModules = /\/(node\/(serve|demo|docs|local-cluster)|backup\/(restore|recover)|backup-source)\.ts$/
 
+const compileOptions = {
+  format: 'cjs',
+  target: 'node20',
+  supported: { 'dynamic-import': false },
+  // The names stay, for stack traces.
+  minifyWhitespace: true,
+  minifySyntax: true,
+  legalComments: 'none',
+}
+
+/** esbuild starts most modules with the same functions for their exports. The file contains them only once. */
+const [exportHelpers] = (await transform('export let x', compileOptions)).code.split('var stdin_exports')
+
 const inputs = await findModules()
 const lines = await Promise.all(Object.entries(inputs).map(async ([path, { imports }]) => {
   const packed = imports.filter(({ external }) => !external)
@@ -20,10 +33,11 @@ const lines = await Promise.all(Object.entries(inputs).map(async ([path, { impor
   return `${JSON.stringify(path)}: () => { //${JSON.stringify({ paths, code: await compile(path) })}\n},`
 }))
 const text = `#!/usr/bin/env node
+${exportHelpers}
 ${runModules}
 runModules('${entry}', {
 ${lines.join('\n')}
-})
+}, { __export, __toCommonJS })
 ${licensesOf(Object.keys(inputs))}`
 const [, , output] = process.argv
 mkdirSync(dirname(output), { recursive: true })
@@ -36,8 +50,9 @@ writeFileSync(output, text.replace(/[\u0080-\uffff]/g, escapeCharacter), { mode:
  * @param {string} entry
  * @param {Record<string, Function>} modules by path. The comment in each function is JSON with the CommonJS code and
  *   the paths of its imports.
+ * @param {Record<string, Function>} helpers functions that each module can call
  */
-function runModules (entry, modules) {
+function runModules (entry, modules, helpers) {
   const builtin = process.getBuiltinModule
   if (builtin === undefined) {
     console.error(`changewell: Node.js ${process.version} is too old. Install the latest release of Node.js 20, or a later one.`)
@@ -55,8 +70,9 @@ function runModules (entry, modules) {
       const { paths, code } = JSON.parse(modules[path].toString().slice('() => { //'.length, -1))
       const module = { exports: {} }
       loaded.set(path, module)
-      const run = builtin('node:vm').compileFunction(code, ['module', 'exports', 'require'], { filename: path })
-      run.call(module.exports, module, module.exports, (name) => load(paths[name] ?? name))
+      const parameters = ['module', 'exports', 'require', ...Object.keys(helpers)]
+      const run = builtin('node:vm').compileFunction(code, parameters, { filename: path })
+      run.call(module.exports, module, module.exports, (name) => load(paths[name] ?? name), ...Object.values(helpers))
     }
     return loaded.get(path).exports
   }
@@ -86,16 +102,12 @@ async function compile (path) {
   const { code } = await transform(sourceOf(path), {
     sourcefile: path,
     loader: { '.ts': 'ts', '.json': 'json' }[extname(path)] ?? 'js',
-    format: 'cjs',
-    target: 'node20',
-    supported: { 'dynamic-import': false },
     banner: inputs[path].format === 'esm' ? '"use strict";' : '',
-    // The names stay, for stack traces.
-    minifyWhitespace: true,
-    minifySyntax: true,
-    legalComments: 'none',
+    ...compileOptions,
   })
-  return code
+  const rest = code.replace(exportHelpers, '')
+  // Other generated code, such as that for class fields, can call the inner helpers too.
+  return /\b__(defProp|getOwnProp|hasOwnProp|copyProps)/.test(rest) ? code : rest
 }
 
 /** Returns a comment with the licenses of the packages. */
