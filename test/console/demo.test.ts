@@ -24,8 +24,11 @@ t.test('takes back the typo that the demo suggests, and delivers the good value'
   await click('Start rollout')
   const isBack = (): boolean => story().includes('takes the change back') && /crashes.*time zone UTC/s.test(story())
   await waitFor(isBack, 'the return', 60)
-  t.match(story(), /rollout 1 has started.*"UTC" → "Europe\/Berln".*-\d +crashes: RangeError.*rollout 1 takes the change back/s)
+  t.match(story(), /1 has started.*"UTC" → "Europe\/Berln".*-\d +crashes: RangeError.*1 takes the change back/s)
   t.equal((await changewell('get', 'example/production/env', 'TIME_ZONE')).stdout, '"UTC"\n')
+  const decision = page.getByRole('region', { name: 'Decision' })
+  await decision.getByText('The change was taken back').waitFor()
+  t.match(await decision.innerText(), /tried on some instances.*-\d\) in example\/production.*old values again/s)
   await page.close()
 
   matches(t, await changewell('put', 'example/production/env', 'TIME_ZONE', '--text', good, '--wait', '60s'), { code: 0 })
