@@ -5,6 +5,7 @@ import { Command, CommanderError } from 'commander'
 import { explainNativeFailure } from '../lib/native-failure.ts'
 import { withoutSecrets } from './cli/failures/without-secrets.ts'
 import { subcommandFirst } from './cli/options/subcommand-first.ts'
+import { findCommand } from './cli/options/synonyms.ts'
 import { guardTerminal } from './cli/terminal/guard.ts'
 import { ExplainedError } from '../lib/explained-error.ts'
 import { version } from './version.ts'
@@ -13,7 +14,7 @@ import { version } from './version.ts'
  * Loads the module of a command. Its default export adds the description, options, examples and action to the command.
  * An action throws ExplainedError if it fails, and calls `command.error` if its arguments are invalid.
  */
-type Load = () => Promise<{ default: (command: Command) => void }>
+type Load = () => Promise<{ default: (command: Command, loadAll: () => Promise<readonly Command[]>) => void }>
 
 const modules = new Map<string, Load>()
 
@@ -27,20 +28,6 @@ const program = new Command('changewell')
   .configureOutput({ outputError: (text, write) => write(`changewell: ${withoutSecrets(text).replace('error: ', '').replace('\n(', ' (')}`) })
   .showHelpAfterError('For a list of all commands, run: changewell --help')
   .exitOverride()
-  .addHelpText('before', `Changewell ${version}\n`)
-  .addHelpText('after', `
-Examples:
-  changewell serve               Run a node with its data in ./data
-  changewell serve --help        List all settings of a node
-  changewell member add --help   Print help for a command
-
-Exit codes:
-  0  The command is complete.
-  1  The command failed, diff or apply --check found differences, or status found problems.
-  2  The arguments or settings are invalid.
-  3  The command is complete, but a part of the data was unreadable.
-  4  The rollout was not applied.
-  5  The result of the rollout is unknown.`)
 
 add('Run a node', 'serve', 'Run a node', () => import('./cli/commands/node/serve.ts'))
 add('Cluster', 'status', 'Show all nodes and problems', () => import('./cli/commands/cluster/status.ts'))
@@ -97,8 +84,8 @@ add('Copy data', 'load', 'Write the data of a file to a cluster', () => import('
 add('Copy data', 'import', 'Write configuration files to a collection', () => import('./cli/commands/copy/import.ts'))
 add('Copy data', 'apply', 'Make a tenant equal to a folder', () => import('./cli/commands/copy/apply.ts'))
 add('Copy data', 'export', 'Save a collection or a tenant as files', () => import('./cli/commands/copy/export.ts'))
-add('Development', 'completion', 'Print a script for shell completion', async () => (
-  { default: (await import('./cli/commands/node/completion.ts')).completionOf(modules) }))
+add('Development', 'completion', 'Print a script for shell completion', () => import('./cli/commands/node/completion.ts'))
+add('Development', 'demo', 'Watch a bad change being taken back, in an example company', () => import('./cli/commands/node/demo.ts'))
 add('Development', 'cluster', 'Run a local cluster of three nodes', () => import('./cli/commands/node/local-cluster.ts'))
 add('Development', 'docs', 'Generate the reference documentation', () => import('./cli/commands/node/docs.ts'))
 
@@ -108,16 +95,23 @@ function add (group: string, name: string, summary: string, load: Load): void {
 }
 
 /** Loads only the module of the requested command, to keep startup fast. Returns the words for the parser. */
-async function load (name: string, words: readonly string[]): Promise<string[]> {
-  const command = program.commands.find((each) => each.name() === name)
+async function load (word: string, words: readonly string[]): Promise<string[]> {
+  const command = findCommand(program, word)
   // Ignore the options of an unknown command, because --help would hide the error.
-  if (command === undefined) return [name]
-  const { default: define } = await modules.get(name)!()
-  define(command)
-  for (const subcommand of command.commands) pointToHelp(subcommand, `${name} ${subcommand.name()}`)
+  if (command === undefined) return [word]
+  await define(command)
+  const at = words.indexOf(word)
+  return [...words.slice(0, at), command.name(), ...subcommandFirst(command, words.slice(at + 1))]
+}
+
+async function define (command: Command): Promise<void> {
+  const { default: addDefinition } = await modules.get(command.name())!()
+  addDefinition(command, async () => {
+    for (const other of program.commands) if (other !== command) await define(other)
+    return program.commands
+  })
+  for (const subcommand of command.commands) pointToHelp(subcommand, `${command.name()} ${subcommand.name()}`)
   if (command.commands.length > 0) command.helpCommand('help [command]', 'Print help for a command')
-  const next = words.indexOf(name) + 1
-  return [...words.slice(0, next), ...subcommandFirst(command, words.slice(next))]
 }
 
 /** @param name the words that select the command, such as `member add` */
@@ -145,6 +139,7 @@ async function run (): Promise<void> {
   // `help member add` is an alias for `member add --help`.
   const words = argv[2] === 'help' ? [...argv.slice(3), '--help'] : argv.slice(2)
   const name = words.find((word) => !word.startsWith('-'))
+  if (name === undefined) (await import('./cli/options/program-help.ts')).addProgramHelp(program)
   if (words.length === 0) program.help({ error: true })
   await program.parseAsync(name === undefined ? words : await load(name, words), { from: 'user' })
 }

@@ -6,6 +6,7 @@ import { program } from '../support/build.ts'
 import { matches } from '../support/matches.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { run, start } from './command.ts'
+import { runInTerminal } from './terminal.ts'
 
 test('lists the commands with --help, and prints the version with --version', async (t) => {
   const help = await run(t, ['--help'])
@@ -62,6 +63,25 @@ test('wraps the help to the width of the terminal, and to 100 columns on a pipe'
   const terminal = execFileSync('script', ['--quiet', '--return', '--command', command, '/dev/null'], { encoding: 'utf8' })
   t.match(terminal, /Usage: changewell cluster/)
   t.ok(widest(terminal) <= 70, `${widest(terminal)} columns`)
+})
+
+test('shows the everyday commands on a terminal, and all commands with --all', async (t) => {
+  const { code, output } = await runInTerminal(t, ['--help'])
+  t.equal(code, 0)
+  t.match(output, /^Changewell \S+ stores the configuration/)
+  t.notMatch(output, /unfreeze|--token/)
+  const all = (await run(t, ['--help'])).stdout
+  const names = [...output.matchAll(/^ {2}changewell (?!help)(\w+)/gm)].map(([, name]) => name!)
+  t.ok(names.includes('demo') && names.includes('run'))
+  t.strictSame(names.filter((name) => !all.includes(`\n  ${name} `)), [], 'names only existing commands')
+  t.match((await runInTerminal(t, ['help', '--all'])).output, /unfreeze.*Exit codes:.*Connection:.*--token-file/s)
+})
+
+test('lists the connection options in the help of a command only in a pipe', async (t) => {
+  const { output } = await runInTerminal(t, ['tenants', 'create', '--help'])
+  t.match(output, /--ring.*run: changewell help --all/s)
+  t.notMatch(output, '--token-file')
+  t.match((await run(t, ['tenants', 'create', '--help'])).stdout, /\nConnection:\n {2}--url <url> .*--token-file/s)
 })
 
 test('exits without a stack trace if its standard output is closed', async (t) => {

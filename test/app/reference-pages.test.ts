@@ -1,13 +1,18 @@
 import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { test } from 'tap'
-import { referencePages } from '../../app/cli/commands/node/docs.ts'
 import { settings } from '../../app/config.ts'
 import { explainedErrors } from '../../app/errors-page.ts'
 import { variableName } from '../../app/read-settings.ts'
 import { settingsTable } from '../../app/cli/commands/node/settings-table.ts'
+import { tempDir } from '../support/temp-dir.ts'
+import { run } from './command.ts'
 
 test('finds the current output of `npm run docs` in docs/reference', async (t) => {
-  for (const [name, text] of Object.entries(referencePages())) {
+  const folder = tempDir(t)
+  t.equal((await run(t, ['docs', folder])).code, 0)
+  for (const name of ['settings.md', 'errors.md', 'commands.md']) {
+    const text = await readFile(join(folder, name), 'utf8')
     const found = await readFile(new URL(`../../docs/reference/${name}`, import.meta.url), 'utf8')
     t.equal(found, text, `docs/reference/${name} is stale: run npm run docs`)
   }

@@ -13,6 +13,8 @@ test('completes commands, subcommands and options in bash', async (t) => {
     [['promote', 'proposals', 'protect'], ['--plan'], ['unshare']])
   t.strictSame(complete('put', '--if'), ['--if-revision', '--if-lock'])
   t.strictSame(complete('tenants', 'delete', '--y'), ['--yes'])
+  t.strictSame([complete('del'), complete('list', '--ow'), complete('tenants', 'l'), complete('member', 'r')],
+    [['delete'], ['--own'], ['list', 'ls'], ['remove', 'rm']])
 })
 
 test('prints scripts for zsh and fish', async (t) => {

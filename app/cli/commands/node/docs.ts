@@ -3,28 +3,25 @@ import { join } from 'node:path'
 import type { Command } from 'commander'
 import { errorsPage } from '../../../errors-page.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
+import { commandsPage } from './commands-page.ts'
 import { settingsPage } from './settings-table.ts'
 
-export default function docs (command: Command): void {
+export default function docs (command: Command, loadAll: () => Promise<readonly Command[]>): void {
   command
-    .description('Generates the reference pages for settings and errors.')
+    .description('Generates the reference pages for settings, errors and commands.')
     .argument('[directory]', 'Directory of the pages', join('docs', 'reference'))
-    .action(writePages)
+    .action(async (directory: string) => writePages(directory, await loadAll()))
     .addHelpText('after', `
 Examples:
   changewell docs
   changewell docs /tmp/reference`)
 }
 
-/** Returns the generated pages of docs/reference, by file name. */
-export function referencePages (): Record<string, string> {
-  return { 'settings.md': settingsPage(), 'errors.md': errorsPage() }
-}
-
-async function writePages (directory: string): Promise<void> {
+async function writePages (directory: string, commands: readonly Command[]): Promise<void> {
+  const pages = { 'settings.md': settingsPage(), 'errors.md': errorsPage(), 'commands.md': commandsPage(commands) }
   try {
     await mkdir(directory, { recursive: true })
-    for (const [name, text] of Object.entries(referencePages())) {
+    for (const [name, text] of Object.entries(pages)) {
       await writeFile(join(directory, name), text)
       process.stdout.write(`${join(directory, name)}\n`)
     }
