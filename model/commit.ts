@@ -1,4 +1,4 @@
-/* The Git commit that a write comes from. Needs cluster version 4. See docs/operating/audit.md. */
+/* The Git commit that a write comes from. Needs cluster version 4. See docs/start/undo.md. */
 
 /** The commit as a request states it. */
 export interface StatedCommit {

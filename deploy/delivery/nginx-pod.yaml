@@ -1,4 +1,4 @@
-# nginx with its files from a collection. See docs/operating/delivery.md.
+# nginx with its files from a collection. See docs/operating/run.md.
 apiVersion: v1
 kind: Pod
 metadata:

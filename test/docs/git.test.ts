@@ -1,3 +1,4 @@
+import { cpSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'tap'
 import { parse } from 'yaml'
@@ -8,11 +9,13 @@ import { program } from '../support/build.ts'
 import { startIssuer } from '../support/issuer.ts'
 import { matches } from '../support/matches.ts'
 import { keysPath } from '../support/node.ts'
+import { project } from '../support/project.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { withFiles } from '../tree/folders.ts'
 import { codeOf } from './code.ts'
 
 const page = 'docs/start/git.md'
+const starter = join(project, 'deploy/starter')
 
 test('the workflow plans a pull request, applies a merge and finds drift', async (t) => {
   const [{ node }, github] = await Promise.all([startJwtNode(t), startIssuer(t)])
@@ -24,7 +27,8 @@ test('the workflow plans a pull request, applies a merge and finds drift', async
   const setup = (await codeOf(page, 'sh')).replace('https://token.actions.githubusercontent.com', github.url)
   if (setup.includes('https:')) throw new Error('the page has an issuer that this test does not replace')
   matches(t, await shell(`${setup}changewell export acme config --tree`, tokenOf('root')), { code: 0, stderr: '' })
-  const steps: Array<{ if?: string, run: string }> = parse(await codeOf(page, 'yaml')).jobs.config.steps
+  const workflow = parse(readFileSync(join(starter, '.github/workflows/config.yaml'), 'utf8'))
+  const steps: Array<{ if?: string, run: string }> = workflow.jobs.config.steps
   const job = async (event: string, subject = 'ref:refs/heads/main'): Promise<CommandResult> => shell(
     steps.find((step) => step.if === `github.event_name == '${event}'`)!.run,
     await github.sign({ sub: `repo:acme@17/config@42:${subject}`, repository_id: '42' }))
@@ -45,4 +49,15 @@ test('the workflow plans a pull request, applies a merge and finds drift', async
   matches(t, await job('schedule'), { code: 0 })
   await node.put(`${keysPath}/c`, { data: 1 }, admin)
   matches(t, await job('schedule'), { code: 1, stdout: /acme\/settings\/c/ })
+})
+
+test('the script of the starter refuses a bad or taken name, and adds nothing', async (t) => {
+  const cwd = tempDir(t)
+  cpSync(starter, cwd, { recursive: true })
+  mkdirSync(join(cwd, 'config/production/refunds'))
+  const add = (...names: string[]): Promise<CommandResult> => start(t, names, {}, { program: ['sh', 'add-service.sh'], cwd }).ended
+  matches(t, await add(), { code: 1, stderr: /the name of one service/ })
+  matches(t, await add('eu/refunds'), { code: 1, stderr: /lower-case letters/ })
+  matches(t, await add('refunds'), { code: 1, stderr: /config\/production\/refunds already exists/ })
+  t.equal(existsSync(join(cwd, 'config/dev/refunds')), false)
 })

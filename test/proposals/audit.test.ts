@@ -28,7 +28,7 @@ t.test('marks the changes without approval, as the manual shows', async (t) => {
   await node.post('/imports', { changes: [put('WORKERS', 2)], message: 'Incident 7' }, admin)
   const { code, stdout, stderr } = await audit('--since', '30 days ago')
   const cellsOf = (line: string) => line.split(/\t| {2,}/).toSpliced(1, 1)
-  const documented = linesOf(await codeOf('docs/operating/audit.md', 'text')).slice(1)
+  const documented = linesOf(await codeOf('docs/start/undo.md', 'text')).slice(1)
   t.strictSame(linesOf(stdout).slice(0, 2).map(cellsOf), documented.map(cellsOf))
   t.strictSame([code, stderr], [0, '5 changes: 1 approved, 4 without approval.\n'])
 })

@@ -1,0 +1,2 @@
+SERVICE: 'checkout'
+WORKERS: 8

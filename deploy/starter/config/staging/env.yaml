@@ -1,0 +1,2 @@
+# The defaults of all services in this environment.
+BROKER: broker.staging.example.com
