@@ -1,4 +1,4 @@
-# docker build -f deploy/docker/Dockerfile -t changewell:0.4.0 .
+# docker build -f deploy/docker/Dockerfile -t changewell .
 FROM node:24-bookworm-slim AS build
 WORKDIR /src
 COPY package.json package-lock.json .npmrc ./

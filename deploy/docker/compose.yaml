@@ -8,7 +8,7 @@ x-node: &node
   build:
     context: ../..
     dockerfile: deploy/docker/Dockerfile
-  image: changewell:0.4.0
+  image: changewell:local
   restart: unless-stopped
   read_only: true
   cap_drop: ["ALL"]

@@ -1,21 +1,55 @@
-/* Packs a fresh clone, and installs the file without scripts. `git-install.ts` tests the other ways to install. */
+/* Releases a fresh clone, and installs each artifact. `git-install.ts` tests the other ways to install. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
+import { versionChanges } from '../../release/version-changes.ts'
 import { documentedProvider } from '../discovery/documented.ts'
 import { linksOf, readPages } from '../docs/pages.ts'
+import { checkArtifacts } from '../release/artifacts.ts'
+import { cloneForRelease, release, version, withoutReleaseTools } from '../release/release.ts'
 import { project } from '../support/project.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { start } from './command.ts'
+import { startDemo } from './demo.ts'
 import { checkNode, freshClone, npm } from './installation.ts'
 
-const [clone, prefix] = [freshClone(t), tempDir(t)]
+if (withoutReleaseTools) {
+  t.plan(0, withoutReleaseTools)
+  process.exit()
+}
+
+const [clone, prefix, gitServer, folder] = [cloneForRelease(t), tempDir(t), tempDir(t), join(tempDir(t), 'artifacts')]
 const [modules, command] = [join(prefix, 'lib/node_modules'), join(prefix, 'bin/changewell')]
-const file = (await npm(clone, 'pack', '--silent')).trim()
-await npm(clone, 'install', '--global', '--prefix', prefix, '--ignore-scripts', file)
-rmSync(clone, { recursive: true })
+const git = (...args: string[]): string => execFileSync('git', args, { cwd: clone, encoding: 'utf8', stdio: 'pipe' })
+
+t.test('changes nothing if a build fails', async (t) => {
+  const before = git('status', '--short', '--ignored')
+  await t.rejects(release(t, clone, folder, ['--offline', `-Dmaven.repo.local=${tempDir(t)}`]), /"mvn .*" failed/)
+  t.equal(git('status', '--short', '--ignored'), before)
+  t.notOk(existsSync(folder))
+})
+
+t.test('changes only the version and the date of the release in the checkout', async (t) => {
+  const untracked = git('ls-files', '--others')
+  await release(t, clone, folder)
+  t.equal(versionChanges(clone, version).size, 0)
+  t.strictSame(git('diff').split('\n').filter((line) => /^\+(?!\+\+)/.test(line) && !line.includes(version)), [])
+  t.notMatch(git('diff', 'package.json'), 'git.example.com')
+  t.match(readFileSync(join(clone, 'CHANGELOG.md'), 'utf8'), `\n## [${version}] - 2`)
+  t.equal(git('ls-files', '--others'), untracked)
+})
+
+t.test('installs the npm package without the checkout and without scripts', async (t) => {
+  git('init', '--bare', join(gitServer, 'changewell.git'))
+  git('push', join(gitServer, 'changewell.git'), 'HEAD:refs/heads/main')
+  rmSync(clone, { recursive: true })
+  await npm(prefix, 'install', '--global', '--prefix', prefix, '--ignore-scripts', join(folder, `changewell-${version}.tgz`))
+  t.ok(existsSync(command))
+})
+
+t.test('reads a value with each artifact', (t) => checkArtifacts(t, { folder, command, gitServer }))
 
 t.test('runs a node with its console and its manual', (t) => checkNode(t, command))
 
@@ -31,7 +65,14 @@ t.test('contains the files that users need, and no others', async (t) => {
     'contains RocksDB for the supported systems only')
 })
 
-t.test('runs the demo', async (t) => {
+t.test('runs changewell demo without a checkout', async (t) => {
+  const demo = startDemo(t, {}, command)
+  await demo.waitForOutput(/Ctrl-C/)
+  demo.child.kill('SIGHUP')
+  await demo.checkNothingIsLeft()
+})
+
+t.test('runs the demo of the feed', async (t) => {
   const demo = start(t, ['--limit', '200', '--dist', join(modules, 'changewell/dist')], {}, {
     program: [process.execPath, '--import=tsx', join(project, 'bench/demo/index.ts')], cwd: project,
   })

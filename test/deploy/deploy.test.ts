@@ -256,7 +256,7 @@ test('the commands in the chart notes and in the docs have the right URL and CA'
 test('kustomize sets the configured image and namespace', { skip }, async (t) => {
   const objects = kustomized('everything')
   const [set] = ofKind(objects, 'StatefulSet') as [KubernetesObject]
-  t.equal(set.spec.template.spec.containers[0].image, 'registry.example.org/changewell:0.4.0')
+  t.equal(set.spec.template.spec.containers[0].image, 'registry.example.org/changewell:1.2.3')
   for (const { kind, metadata } of objects) t.equal(metadata.namespace, 'kustomized', `${kind} ${metadata.name}`)
   t.equal(ofKind(objects, 'RoleBinding')[0]!.subjects[0].namespace, 'kustomized')
   for (const kind of ['Certificate', 'Issuer', 'ServiceMonitor']) t.ok(ofKind(objects, kind).length > 0, kind)
