@@ -8,6 +8,7 @@ import { toMarkers } from './parts/text/invisible.ts'
 import { DataPage } from './pages/data.tsx'
 import { SignInPage } from './pages/sign-in.tsx'
 import { lazy } from './parts/lazy.tsx'
+import { Menu } from './parts/menu.tsx'
 import { Failure, Notice } from './parts/notice.tsx'
 import { link, useRoute, type Route } from './parts/route.ts'
 import { SignInAgain } from './parts/sso/sign-in-again.tsx'
@@ -21,19 +22,9 @@ const OperationsPage = lazy(async () => (await import('./pages/operations.tsx'))
 const OverviewPage = lazy(async () => (await import('./pages/overview.tsx')).OverviewPage)
 const ProposalPage = lazy(async () => (await import('./pages/proposal.tsx')).ProposalPage)
 const ProposalsPage = lazy(async () => (await import('./pages/proposals.tsx')).ProposalsPage)
+const ServicePage = lazy(async () => (await import('./pages/service.tsx')).ServicePage)
+const ServicesPage = lazy(async () => (await import('./pages/services.tsx')).ServicesPage)
 const SearchPage = lazy(async () => (await import('./pages/search.tsx')).SearchPage)
-
-const pages = {
-  '': 'Overview',
-  data: 'Data',
-  compare: 'Compare',
-  proposals: 'Proposals',
-  rollouts: 'Rollouts',
-  changes: 'Changes',
-  leases: 'Leases',
-  access: 'Access',
-  operations: 'Operations',
-}
 
 interface Session {
   caller?: Caller
@@ -82,17 +73,11 @@ export function App () {
     <>
       <header class='top'>
         <a class='brand' href={link([])}><Logo />Changewell</a>
-        {caller !== undefined && (
-          <nav aria-label='Pages'>
-            {Object.entries(pages).filter(([name]) => isOffered(name, caller)).map(([name, title]) => (
-              <a key={name} href={link(name === '' ? [] : [name])} aria-current={name === (route.path[0] ?? '') ? 'page' : undefined}>{title}</a>
-            ))}
-          </nav>
-        )}
+        {caller !== undefined && <Menu caller={caller} page={route.path[0] ?? ''} />}
         <div class='account'>
           <a href='docs/'>Documentation</a>
-          <a href='changewell.mjs' download class='wide'>Command line</a>
-          <a href='documentation' class='wide'>API</a>
+          {caller === undefined && <a href='changewell.mjs' download class='wide'>Command line</a>}
+          {caller === undefined && <a href='documentation' class='wide'>API</a>}
           {caller?.identity != null && <span class='identity'>{caller.identity}</span>}
           {hasCredentials() && !needsSignIn && <button class='quiet' onClick={() => signIn(null)}>Sign out</button>}
           {caller?.identity === null && !caller.admin && <a href={signInLink}>Sign in</a>}
@@ -121,20 +106,14 @@ function WithProtections ({ children }: { children: ComponentChildren }) {
 
 const signInLink = link(['sign-in'])
 
-function isOffered (page: string, { admin, metrics, audit, write, propose = [], approve = [] }: Caller): boolean {
-  if (admin) return true
-  if (page === 'operations') return metrics
-  if (page === 'access') return audit === true || [...write, ...propose, ...approve].length > 0
-  return page !== 'leases' || write.length > 0
-}
-
 function Page ({ route: { path: [name, ...rest], query } }: { route: Route }) {
   if (name === undefined) return <OverviewPage />
+  if (name === 'services') return rest[0] === undefined ? <ServicesPage /> : <ServicePage key={rest.join('/')} name={rest.join('/')} query={query} />
   if (name === 'data') return <DataPage path={rest} />
   if (name === 'compare') return <ComparePage path={rest} query={query} />
   if (name === 'proposals' || name === 'rollouts') {
-    if (rest[0] !== undefined) return <ProposalPage key={rest[0]} kind={name} id={rest[0]} />
-    return <ProposalsPage key={`${name}?${query}`} kind={name} query={query} />
+    if (rest[0] !== undefined) return <ProposalPage key={rest[0]} id={rest[0]} />
+    return <ProposalsPage key={String(query)} query={query} />
   }
   if (name === 'search') return <SearchPage key={String(query)} query={query} />
   if (name === 'changes' && rest[0] !== undefined) return <ChangePage key={rest[0]} revision={rest[0]} />

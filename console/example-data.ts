@@ -8,17 +8,21 @@ import type { PublicKey } from '../model/sealed/recipient.ts'
 const services = `accounts ads analytics auth basket billing catalog checkout coupons delivery exports fraud gateway images
   inventory invoices ledger loyalty mail orders payments pricing ratings refunds reports returns search shipping support tax`.split(/\s+/)
 
-const unprotected = services.flatMap((service) => [`acme/${service}/dev`, `acme/${service}/staging`])
-const developer = { read: ['acme'], write: unprotected, propose: ['acme'], approve: ['acme'] }
+const developer = { read: ['acme'], write: ['acme/dev', 'acme/staging'], propose: ['acme'], approve: ['acme'] }
 
-export const identities = { ann: developer, ben: developer, ops: { read: ['*'], write: ['*'], admin: true, metrics: true } }
+export const identities = {
+  ann: developer,
+  ben: developer,
+  team: { read: ['acme/staging/checkout', 'acme/production/checkout'], write: ['acme/staging/checkout'] },
+  ops: { read: ['*'], write: ['*'], admin: true, metrics: true },
+}
 
 export const tokenOf = (user: string): string => `${user}-0123456789abcdefghij`
 
 const http = { timeoutMs: 250, retries: 3, keepAlive: true }
 const payment = { currency: 'EUR', timeoutMs: 8000, retries: 3 }
 const stages = [{ ring: 'canary', seconds: 600 }, { ring: 'early', seconds: 1800 }]
-const production = (service: string): string => `acme/${service}/production`
+const production = (service: string): string => `acme/production/${service}`
 const [checkout, search, orders] = [production('checkout'), production('search'), production('orders')]
 
 function puts (tenant: string, values: object): object[] {
@@ -29,14 +33,15 @@ function newTenant (tenant: string, values: object): object[] {
   return [{ type: 'tenant-create', tenant }, { type: 'collection-create', tenant, collection: 'config' }, ...puts(tenant, values)]
 }
 
+function newDefaults (tenant: string, values: object): object[] {
+  return [...newTenant(tenant, values), { type: 'collection-update', tenant, collection: 'config', shared: true }]
+}
+
 function newService (service: string): object[] {
-  const tenant = `acme/${service}`
   return [
-    ...newTenant(tenant, { 'db.pool': 10, http, 'log.level': 'info', tracing: true }),
-    { type: 'collection-update', tenant, collection: 'config', shared: true },
-    ...newTenant(`${tenant}/dev`, { 'db.url': `postgres://localhost/${service}`, 'log.level': 'debug' }),
-    ...newTenant(`${tenant}/staging`, { 'db.url': `postgres://stage-db/${service}`, http: { ...http, timeoutMs: 800 } }),
-    ...newTenant(`${tenant}/production`, { 'db.url': `postgres://prod-db/${service}`, 'db.pool': 50, 'log.level': 'warn' }),
+    ...newTenant(`acme/dev/${service}`, { 'db.url': `postgres://localhost/${service}` }),
+    ...newTenant(`acme/staging/${service}`, { 'db.url': `postgres://stage-db/${service}`, http: { ...http, timeoutMs: 800 } }),
+    ...newTenant(production(service), { 'db.url': `postgres://prod-db/${service}`, 'db.pool': 50 }),
   ]
 }
 
@@ -58,7 +63,7 @@ export async function fill (url: string): Promise<Record<string, number>> {
     await send(user, 'imports', { message, changes, propose: true, ...fields })).id
   async function report (tenant: string, count: number, fields = {}): Promise<void> {
     const { revision } = await send('ops', 'cluster')
-    const [, name, , ring = 'web'] = tenant.split('/')
+    const [, , name, ring = 'web'] = tenant.split('/')
     for (let at = 1; at <= count; at++) {
       const consumer = { name, instance: `${ring}-${at}`, inherit: true, intervalSeconds: 3600, revision, ...fields }
       await send('ops', `tenants/${encodeURIComponent(tenant)}/consumers`, consumer)
@@ -69,7 +74,10 @@ export async function fill (url: string): Promise<Record<string, number>> {
   }
 
   await write('ops', 'Add the services', [
-    { type: 'tenant-create', tenant: 'acme' },
+    ...newDefaults('acme', { 'db.pool': 10, http, 'log.level': 'info', tracing: true }),
+    ...newDefaults('acme/dev', { 'log.level': 'debug' }),
+    ...newDefaults('acme/staging', {}),
+    ...newDefaults('acme/production', { 'log.level': 'warn' }),
     ...services.flatMap(newService),
     ...[checkout, search].flatMap((tenant) => stages.map(({ ring }) => ({ type: 'tenant-create', tenant: `${tenant}/${ring}`, ring: true }))),
     { type: 'collection-update', tenant: checkout, collection: 'config', pattern: 'db.pool', schema: { type: 'integer' } },
@@ -84,9 +92,18 @@ export async function fill (url: string): Promise<Record<string, number>> {
   const { previous, revision } = await write('ops', 'Add connections for the sale', puts(orders, { 'db.pool': 400 }))
   await report(orders, 4)
   await report(orders, 1, { revision: previous, rejected: { revision, reason: 'db.pool exceeds max_connections' } })
-  await write('ben', 'Try the read replica', puts('acme/catalog/staging', { 'db.url': 'postgres://replica-db/catalog' }))
+  await write('ben', 'Try the read replica', puts('acme/staging/catalog', { 'db.url': 'postgres://replica-db/catalog' }))
+  await write('ops', 'Stop tracing by default', puts('acme', { tracing: false }))
+  await write('ann', 'Try more connections', puts('acme/staging/checkout', { 'db.pool': 20, payment }))
+  await report('acme/staging/checkout', 2)
+  await report(production('mail'), 4)
+  const harmful = await propose('ann', 'Send mail in larger batches', puts(production('mail'), { 'batch.size': 50_000 }))
+  await send('ben', `proposals/${harmful}/approve`, {})
+  const sent = await send('ops', `proposals/${harmful}`)
+  await report(production('mail'), 4, { revision: sent.previous, rejected: { revision: sent.revision, reason: 'batch.size is above 1000' } })
   const applied = await propose('ann', 'Retry failed payments', puts(checkout, { payment }))
   await send('ben', `proposals/${applied}/approve`, {})
+  for (const name of services.filter((each) => !['checkout', 'search', 'orders', 'mail'].includes(each))) await report(production(name), 3)
   await reportRings(checkout)
   await reportRings(search)
   const rollout = await propose('ann', 'Wait longer for the index', puts(search, { http: { ...http, timeoutMs: 800 } }), {
@@ -101,5 +118,5 @@ export async function fill (url: string): Promise<Record<string, number>> {
     ...puts(checkout, { payment: { ...payment, timeoutMs: 15000 }, 'db.pool': 80, 'payment.key': await sealed('payment.key') }),
     { type: 'delete', tenant: checkout, collection: 'config', key: 'legacy-basket' },
   ], { stages })
-  return { review, large, outdated, applied, rollout }
+  return { review, large, outdated, applied, harmful, rollout }
 }

@@ -16,15 +16,18 @@ import { fill, identities, tokenOf } from './example-data.ts'
 
 const project = fileURLToPath(new URL('..', import.meta.url))
 
-const tenant = `data/${encodeURIComponent('acme/checkout/production')}`
+const tenant = `data/${encodeURIComponent('acme/production/checkout')}`
 
 const pages: Record<string, string> = {
   overview: '',
   proposals: 'proposals?all=true',
+  services: 'services',
+  service: `services/${encodeURIComponent('acme/*/checkout')}`,
+  team: `services/${encodeURIComponent('acme/*/checkout')}`,
   tenant,
   collection: `${tenant}/config`,
   key: `${tenant}/config/payment`,
-  compare: 'compare/acme%2Fcheckout/config',
+  compare: 'compare/acme%2Fproduction%2Fcheckout/config',
   search: 'search?text=EUR',
   changes: 'changes',
   change: 'changes/7',
@@ -34,7 +37,7 @@ const pages: Record<string, string> = {
 }
 
 /** A developer opens the other pages. */
-const adminPages = ['access', 'audit', 'operations']
+const users: Record<string, string> = { access: 'ops', audit: 'ops', operations: 'ops', team: 'team' }
 
 const directory = mkdtempSync(join(tmpdir(), 'changewell-screenshots-'))
 const children: ChildProcess[] = []
@@ -46,7 +49,7 @@ try {
   const [target] = process.argv.slice(2)
   if (target === undefined) {
     const images = join(project, 'docs/images')
-    await save(browser, url, images, ['key', 'compare', 'changes', 'overview', 'review'], [1280], ['light'])
+    await save(browser, url, images, ['service', 'review'], [1280], ['light'])
   } else {
     await save(browser, url, target, Object.keys(pages), [1440, 768, 360], ['light', 'dark'])
   }
@@ -102,7 +105,7 @@ async function save (
       const context = await browser.newContext({ colorScheme, viewport: { width, height: 800 } })
       for (const name of names) {
         const page = await context.newPage()
-        const token = tokenOf(adminPages.includes(name) ? 'ops' : 'ann')
+        const token = tokenOf(users[name] ?? 'ann')
         await page.addInitScript(`sessionStorage.setItem('authorization', 'Bearer ${token}')`)
         await page.goto(`${url}/#/${pages[name]}`)
         await page.locator('h1:visible').last().waitFor()
@@ -110,7 +113,7 @@ async function save (
         await page.waitForTimeout(2000)
         const file = widths.length === 1 && themes.length === 1 ? name : `${name}-${width}-${colorScheme}`
         await page.mouse.move(0, 0)
-        await page.screenshot({ path: join(target, `${file}.png`), fullPage: name === 'review' || widths.length > 1 })
+        await page.screenshot({ path: join(target, `${file}.png`), fullPage: true })
         await page.close()
       }
       await context.close()

@@ -11,6 +11,8 @@ export type ProposalKind = 'proposals' | 'rollouts'
 export interface Proposal extends ProposalDetails<string> {
   /** Set if it has stages. */
   rollout?: RolloutDetails
+  /** True if the present verdict says that instances run well with its write. */
+  isRunning?: boolean
 }
 
 const updateSeconds = 2
@@ -20,6 +22,18 @@ export async function readProposals (
 ): Promise<Page<ProposalSummary, number>> {
   const page = await get<ProposalPage & Record<ProposalKind, ProposalSummary[]>>(`${kind}?${new URLSearchParams(query)}`, signal)
   return { items: page[kind], next: page.next }
+}
+
+/** Reads a page of the proposals and the rollouts as one list. */
+export async function readBothKinds (
+  query: Record<string, string>, signal: AbortSignal
+): Promise<Page<ProposalSummary, number>> {
+  const pages = await Promise.all([readProposals('proposals', query, signal), readProposals('rollouts', query, signal)])
+  // Below the end of one page, the items of its kind would be missing.
+  const last = Math.max(...pages.map(({ next }) => next ?? 0))
+  const byId = new Map(pages.flatMap(({ items }) => items).map((item) => [item.id, item]))
+  const items = [...byId.values()].filter(({ id }) => id >= last).sort((a, b) => b.id - a.id)
+  return { items, next: last === 0 ? null : last }
 }
 
 /** Follows a proposal. Its changes can have several megabytes, so they are read again only after an event. */
@@ -52,6 +66,10 @@ async function withProgress (details: ProposalDetails<string>, signal: AbortSign
   // A good watch ends without an event, and the summary then omits `isWatched`.
   const { isWatched, ...unchanged } = details
   return { ...unchanged, ...summary, ...rollout && { rollout, stages: rollout.stages } }
+}
+
+export function isActive (proposal: ProposalSummary): boolean {
+  return proposal.state === 'open' || proposal.state === 'outdated' || isRolling(proposal) || proposal.isWatched === true
 }
 
 export function isRolling ({ state }: ProposalSummary): boolean {

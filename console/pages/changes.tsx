@@ -1,12 +1,11 @@
 import { useState } from 'preact/hooks'
 import { instantsOf } from '../../lib/local-time.ts'
-import { listedMax, useChangeList, type ChangeList, type Selection } from './change-list.ts'
-import { ChangeRow } from './change-row.tsx'
-import { InheritedChanges } from './inherited-changes.tsx'
+import { useChangeList, type ChangeList, type Selection } from './changes/change-list.ts'
+import { InheritedChanges } from './changes/inherited-changes.tsx'
+import { WriteList } from './changes/write-row.tsx'
 import { timeText } from '../parts/text/format.ts'
 import { countText, numberText } from '../../lib/amounts.ts'
 import { Failure } from '../parts/notice.tsx'
-import { VirtualList } from '../parts/virtual-list.tsx'
 import { link } from '../parts/route.ts'
 
 const filters = { tenant: 'Tenant', collection: 'Collection', key: 'Key', tag: 'Tag', author: 'Author' }
@@ -18,7 +17,7 @@ export function ChangesPage ({ query }: { query: URLSearchParams }) {
   const [isPaused, setPaused] = useState(false)
   const selection = selectionOf(query)
   const list = useChangeList(selection, isPaused)
-  const { range, status, error, more } = list
+  const { writes, isLastCut, status, error } = list
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault()
     const fields = Object.fromEntries(new FormData(event.currentTarget as HTMLFormElement)) as Record<string, string>
@@ -51,11 +50,7 @@ export function ChangesPage ({ query }: { query: URLSearchParams }) {
       </form>
       <Failure error={error} />
       {query.get('tenant')?.includes('/') && <InheritedChanges selection={selection} isPaused={isPaused} />}
-      <div class='panel changes'>
-        <VirtualList label='Changes' items={range?.changes ?? []} rowHeight={56} keyOf={({ revision }) => revision} onEnd={more}>
-          {(change) => <ChangeRow change={change} />}
-        </VirtualList>
-      </div>
+      <div class='changes'><WriteList label='Changes' writes={writes} isLastCut={isLastCut} /></div>
       <Extent {...list} isPaused={isPaused} />
     </>
   )
@@ -75,9 +70,10 @@ function fieldText (time: string | null): string {
 }
 
 /** Says how much of the history the list covers. */
-function Extent ({ range, isComplete, isSearching, isPaused, more }: ChangeList & { isPaused: boolean }) {
+function Extent (props: ChangeList & { isPaused: boolean }) {
+  const { range, writes, isFull, isComplete, isSearching, isPaused, more } = props
   if (range === undefined) return null
-  const count = countText(range.changes.length, 'change')
+  const count = countText(range.changes.length, 'change') + (writes.length < range.changes.length ? ` in ${countText(writes.length, 'write')}` : '')
   const gap = range.gapEnd && `Tenants with a history limit lack changes up to revision ${numberText(range.gapEnd)}.`
   if (isComplete && !range.isTrimmed) return <p class='muted extent'>{count}. {gap ?? 'The search is complete.'}</p>
   return (
@@ -85,7 +81,7 @@ function Extent ({ range, isComplete, isSearching, isPaused, more }: ChangeList 
       {count} after revision {numberText(range.after)}.{' '}{gap && `${gap} `}
       {range.isTrimmed
         ? 'Older changes were removed from the history.'
-        : range.changes.length >= listedMax
+        : isFull
           ? 'The list is full. To see older changes, set Until.'
           : isSearching ? 'Searching older changes.' : !isPaused && <button class='quiet' onClick={more}>Search older changes</button>}
     </p>

@@ -2,7 +2,7 @@ import type { ProposalEffects } from '../../presentation/responses.ts'
 import { authorText } from '../../presentation/author-text.ts'
 import { get, url } from '../api/call.ts'
 import { useLoaded } from '../api/load.ts'
-import { useProposal, type ProposalKind } from '../api/proposals.ts'
+import { useProposal, type Proposal } from '../api/proposals.ts'
 import { Commit } from '../parts/commit.tsx'
 import { Moment } from '../parts/moment.tsx'
 import { Failure } from '../parts/notice.tsx'
@@ -10,7 +10,7 @@ import { badgeOf, extentText, titleOf } from '../parts/proposal-list.tsx'
 import { ReachedPart } from '../parts/reached-rollout.tsx'
 import { link } from '../parts/route.ts'
 import { Decision } from './proposal/decision.tsx'
-import { Deliveries } from './proposal/deliveries.tsx'
+import { Deliveries, useProposalDeliveries, withVerdict } from './proposal/deliveries.tsx'
 import { Differences } from './proposal/differences.tsx'
 import { EffectiveValues } from './proposal/effective-values.tsx'
 import { Effects } from './proposal/effects.tsx'
@@ -20,9 +20,21 @@ import { Stages } from './proposal/stages.tsx'
 import { Timeline } from './proposal/timeline.tsx'
 
 /** One proposal or rollout, from its review to its delivery. */
-export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) {
+export function ProposalPage ({ id }: { id: string }) {
   const { value: proposal, error, reload } = useProposal(id)
-  const isOpen = proposal?.state === 'open'
+  if (proposal === undefined) return <><Path /><ReachedPart id={id} error={error} /></>
+  return <Review stored={proposal} error={error} reload={reload} />
+}
+
+function Path () {
+  return <p class='path'><a href={link(['proposals'])}>Proposals and rollouts</a></p>
+}
+
+function Review ({ stored, error, reload }: { stored: Proposal, error: Error | undefined, reload: () => void }) {
+  const deliveries = useProposalDeliveries(stored)
+  const proposal = withVerdict(stored, deliveries)
+  const { id } = proposal
+  const isOpen = proposal.state === 'open'
   // This request calls the validation hooks, so only the user repeats it.
   const checked = useLoaded(async (signal) => isOpen ? get<ProposalEffects>(url`proposals/${id}/effects`, signal) : undefined, [isOpen])
   const effects = isOpen && checked.error === undefined ? checked.value : undefined
@@ -30,9 +42,7 @@ export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) 
     reload()
     checked.reload()
   }
-  const path = <p class='path'><a href={link([kind])}>{kind === 'proposals' ? 'Proposals' : 'Rollouts'}</a></p>
-  if (proposal === undefined) return <>{path}<ReachedPart id={id} error={error} /></>
-  const { state, author, approver, needsApproval, createdAt } = proposal
+  const { author, approver, needsApproval, createdAt } = proposal
   const { label, tone } = badgeOf(proposal)
   // A reviewer needs the differences first. Afterwards, the progress matters most.
   const hasStarted = !needsApproval || approver !== undefined
@@ -40,8 +50,8 @@ export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) 
   const programs = proposal.rollout?.programs ?? []
   return (
     <div class='review'>
-      {path}
-      <h1>{titleOf(proposal)} <span class='muted'>#{proposal.id}</span></h1>
+      <Path />
+      <h1>{titleOf(proposal)} <span class='muted'>#{id}</span></h1>
       <p class='byline'>
         <span class={`pill ${tone}`}>{label}</span>{' '}
         <b>{authorText(author, proposal) ?? 'An anonymous caller'}</b> {needsApproval ? 'proposed' : 'staged'} {extentText(proposal)}
@@ -49,7 +59,7 @@ export function ProposalPage ({ kind, id }: { kind: ProposalKind, id: string }) 
       </p>
       <Failure error={error} />
       <Decision proposal={proposal} effects={effects} onChange={reload} />
-      {state === 'applied' && proposal.verdict?.result !== 'good' && <Deliveries proposal={proposal} />}
+      {deliveries.tenants.length > 0 && <Deliveries {...deliveries} revision={proposal.revision!} />}
       {hasStarted && stages}
       {programs.length > 0 && <Programs programs={programs} />}
       <div class='columns'>

@@ -1,9 +1,10 @@
-import { countText } from '../../lib/amounts.ts'
+import { countText, numberText } from '../../lib/amounts.ts'
 import type { ProposalSummary } from '../../presentation/responses.ts'
 import { authorText } from '../../presentation/author-text.ts'
-import { isRolling } from '../api/proposals.ts'
+import { isRolling, type Proposal } from '../api/proposals.ts'
 import { approverText } from './approval.tsx'
 import { Commit } from './commit.tsx'
+import { Details } from './details.tsx'
 import { Moment } from './moment.tsx'
 import { link } from './route.ts'
 import { durationText } from './text/format.ts'
@@ -19,7 +20,7 @@ const tones: Record<ProposalSummary['state'], string> = {
   running: 'tone-active',
   outdated: 'tone-warning',
   paused: 'tone-warning',
-  applied: 'tone-good',
+  applied: 'tone-neutral',
   rejected: 'tone-bad',
   aborted: 'tone-bad',
   undone: 'tone-neutral',
@@ -27,20 +28,31 @@ const tones: Record<ProposalSummary['state'], string> = {
   expired: 'tone-neutral',
 }
 
-const watchBadges: Record<NonNullable<ProposalSummary['verdict']>['result'], Badge> = {
-  good: { label: 'applied', tone: 'tone-good' },
-  bad: { label: 'harmful', tone: 'tone-bad' },
-  unknown: { label: 'unconfirmed', tone: 'tone-warning' },
-}
-
-/** An applied rollout is a success only if the watch of its last write says so. */
-export function badgeOf ({ state, isWatched, verdict }: ProposalSummary): Badge {
+/** Only the present verdict makes an applied proposal green: its instances can fail at any time after the write. */
+export function badgeOf ({ state, isWatched, verdict, isRunning }: ProposalSummary & Pick<Proposal, 'isRunning'>): Badge {
   if (isWatched === true) return { label: 'watching', tone: 'tone-active' }
-  if (state === 'applied' && verdict !== undefined) return watchBadges[verdict.result]
-  return { label: state, tone: verdict?.result === 'bad' ? 'tone-bad' : tones[state] }
+  if (verdict?.result === 'bad') return { label: state === 'applied' ? 'harmful' : state, tone: 'tone-bad' }
+  if (state === 'applied' && verdict?.result === 'unknown') return { label: 'unconfirmed', tone: 'tone-warning' }
+  return { label: state, tone: isRunning === true ? 'tone-good' : tones[state] }
 }
 
-export function ProposalList ({ label, proposals }: { label: string, proposals: ProposalSummary[] }) {
+interface ListProps {
+  label: string
+  proposals: ProposalSummary[]
+}
+
+/** Shows the first proposals, and the others on demand. */
+export function FoldedList ({ label, proposals, shownMax = 5 }: ListProps & { shownMax?: number }) {
+  const rest = proposals.slice(shownMax)
+  return (
+    <>
+      <ProposalList label={label} proposals={proposals.slice(0, shownMax)} />
+      {rest.length > 0 && <Details summary={`${numberText(rest.length)} more`}><ProposalList label='More' proposals={rest} /></Details>}
+    </>
+  )
+}
+
+export function ProposalList ({ label, proposals }: ListProps) {
   return (
     <ul class='panel items' aria-label={label}>
       {proposals.map((proposal) => <li key={proposal.id}><Row proposal={proposal} /></li>)}

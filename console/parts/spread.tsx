@@ -1,9 +1,6 @@
 import type { ComponentChildren } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
-import type { ConsumerList } from '../../model/consumer.ts'
-import type { Verdict } from '../../model/verdict/types.ts'
-import { call, get, url } from '../api/call.ts'
-import { useLoaded } from '../api/load.ts'
+import { useState } from 'preact/hooks'
+import { useDeliveries, type Delivery } from '../api/deliveries.ts'
 import type { Written } from '../api/written.ts'
 import { Gaps, Name, Status } from './consumers.tsx'
 import { Failure } from './notice.tsx'
@@ -11,46 +8,40 @@ import { Undo } from './undo.tsx'
 
 /** Confirms a write, shows how it reaches the consumers that it concerns, and offers a way back. */
 export function Spread ({ onUndone, ...written }: Written & { onUndone: () => void }) {
-  const { previous, revision } = written
+  const { text, tenant, previous, revision } = written
+  const { deliveries: [delivery], error } = useDeliveries([tenant], previous, revision)
   const [isUndoing, setUndoing] = useState(false)
   return (
     <>
-      <Delivery {...written}>
+      <DeliveryView text={text} delivery={delivery} error={error}>
         {!isUndoing && revision > previous && <button class='quiet' onClick={() => setUndoing(true)}>Undo</button>}
-      </Delivery>
+      </DeliveryView>
       {isUndoing && <Undo revision={revision} onCancel={() => setUndoing(false)} onDone={onUndone} />}
     </>
   )
 }
 
-interface DeliveryProps extends Written {
+interface DeliveryProps {
+  text: string
+  delivery: Delivery | undefined
+  error: Error | undefined
   /** Appears if the write concerns no consumer. */
   emptyText?: string
   children?: ComponentChildren
 }
 
-const tones = { good: 'current', bad: 'rejected', unknown: 'late' }
+/** Returns the class for the color of a verdict. A good one is green only if instances run, and none has failed. */
+export function toneOf ({ verdict, list: { counts } }: Delivery): string {
+  if (verdict.result !== 'good') return verdict.result === 'bad' ? 'rejected' : 'late'
+  return verdict.running > 0 && counts.failed + counts.rejected === 0 ? 'current' : 'silent'
+}
 
 /** Shows the verdict on a write, and its first consumers. */
-export function Delivery ({ text, tenant, previous, revision, emptyText, children }: DeliveryProps) {
-  // A consumer can still reject a write that it has applied, so the updates never end. Each one asks all nodes.
-  const [seconds, setSeconds] = useState(1)
-  useEffect(() => {
-    const timer = setTimeout(() => setSeconds(15), 120_000)
-    return () => clearTimeout(timer)
-  }, [])
-  const { value, error } = useLoaded(async (signal) => {
-    const body = JSON.stringify({ tenants: [tenant], since: previous, until: revision })
-    const [verdict, list] = await Promise.all([
-      call('verdicts', { method: 'POST', body, signal }).then(async (response) => await response.json() as Verdict),
-      get<ConsumerList>(url`tenants/${tenant}/consumers?descendants=true&since=${previous}&until=${revision}&limit=8`, signal),
-    ])
-    return { verdict, list }
-  }, [seconds], seconds)
-  const { verdict, list } = value ?? {}
+export function DeliveryView ({ text, delivery, error, emptyText, children }: DeliveryProps) {
+  const { verdict, list } = delivery ?? {}
   const total = verdict === undefined ? 0 : verdict.expected + verdict.ended.count + verdict.ignored.count
   return (
-    <div class={`spread ${tones[error === undefined ? verdict?.result ?? 'unknown' : 'unknown']}`}>
+    <div class={`spread ${delivery === undefined ? 'late' : toneOf(delivery)}`}>
       <p role='status'>
         <b>{text}.</b>{' '}
         {total > 0 ? `${verdict!.summary}. ` : verdict !== undefined && emptyText}

@@ -111,8 +111,9 @@ export function Submit (props: Props) {
 function protectionText (mayWrite: boolean, isEmergency: boolean, plan: Staging | undefined): string {
   if (!mayWrite) return 'The approval starts a rollout.'
   if (isEmergency) return 'An emergency write skips the stages.'
-  if (plan === undefined) return 'A change of its values only starts a rollout.'
-  return plan.stages === undefined ? 'This write needs no stages, so it takes effect at once.' : 'This change only starts a rollout.'
+  const trial = 'A few instances try the change first, and it is taken back if they fail.'
+  if (plan === undefined) return `A change of its values only starts a rollout. ${trial}`
+  return plan.stages === undefined ? 'This write needs no stages, so it takes effect at once.' : `This change only starts a rollout. ${trial}`
 }
 
 /** Returns the handler for a form with `Submit`, and the state of its request. */

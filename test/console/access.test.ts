@@ -3,7 +3,7 @@ import { matches } from '../support/matches.ts'
 import { startNodeProcess } from '../support/node-process.ts'
 import { without } from '../support/requirements.ts'
 import { send } from './data.ts'
-import { addConsole, checkAccessibility, openPage } from './page.ts'
+import { addConsole, checkAccessibility, openFromMore, openPage } from './page.ts'
 
 before(addConsole)
 
@@ -53,7 +53,7 @@ test('access', { skip: without('chromium') }, async (t) => {
     await page.goto(`${url}/#/data/acme%2Fstaging`)
     await signIn(team)
     await page.getByRole('button', { name: 'New collection' }).waitFor()
-    await page.getByRole('link', { name: 'Access' }).click()
+    await openFromMore(page, 'Access')
     await create('deploy', '', 'acme')
     t.equal(await page.getByRole('checkbox').count(), 0)
     await dialog.getByLabel('Lifetime').selectOption('30 days')

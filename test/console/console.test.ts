@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { readFile } from 'node:fs/promises'
+import { readdir, readFile } from 'node:fs/promises'
 import { createServer, connect, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
@@ -15,7 +15,7 @@ import { startNodeProcess } from '../support/node-process.ts'
 import { without } from '../support/requirements.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { checkout, fill, send } from './data.ts'
-import { addConsole, openPage, violationsOf } from './page.ts'
+import { addConsole, openFromMore, openPage, violationsOf } from './page.ts'
 
 const skip = without('chromium')
 
@@ -61,7 +61,9 @@ test('serves the documentation with working links', async (t) => {
       if (to.pathname.startsWith('/docs/')) open.push(`${url}${to.pathname}`)
     }
   }
-  t.ok(pages.size > 60, `${pages.size} pages`)
+  const sources = (await readdir(new URL('../../docs', import.meta.url), { recursive: true })).filter((name) => name.endsWith('.md'))
+  const addresses = sources.map((name) => `${url}/docs/${name.replace(/(\/?README)?\.md$/, '')}`)
+  t.strictSame(addresses.filter((address) => !pages.has(address)), [], 'each page has a link')
   const broken = links.filter(({ to }) => to.hash !== '' && to.pathname.startsWith('/docs/') &&
     !pages.get(`${url}${to.pathname}`)!.includes(`id="${decodeURIComponent(to.hash.slice(1))}"`))
   t.strictSame(broken.map(({ from, to }) => `${from}: ${to.href}`), [])
@@ -72,18 +74,37 @@ test('serves the documentation with working links', async (t) => {
 test('searches the documentation', { skip }, async (t) => {
   const { url } = await startNodeProcess(t)
   const page = await openPage(t, url)
+  await page.getByText('More', { exact: true }).click()
   t.equal(await page.getByRole('link', { name: 'Command line' }).getAttribute('href'), 'changewell.mjs')
   await page.getByRole('link', { name: 'Documentation' }).click()
   await page.getByRole('heading', { name: 'Documentation' }).waitFor()
   await page.keyboard.press('/')
-  await page.keyboard.type('restore deleted tenant')
-  await page.getByRole('link', { name: 'Restore a deleted tenant' }).click()
-  await page.getByRole('heading', { name: 'Restore a deleted tenant' }).waitFor()
+  await page.keyboard.type('undo one write')
+  await page.getByRole('link', { name: 'Undo one write' }).first().click()
+  await page.getByRole('heading', { name: 'Undo one write' }).waitFor()
   t.equal(new URL(page.url()).pathname, '/docs/start/undo')
   await page.getByRole('searchbox').fill('nothing has xyzzy')
   await page.getByText('No results').waitFor()
   await page.getByRole('searchbox').fill('')
-  await page.getByRole('heading', { name: 'Restore a deleted tenant' }).waitFor()
+  await page.getByRole('heading', { name: 'Undo one write' }).waitFor()
+})
+
+test('offers the first step while there is no tenant', { skip }, async (t) => {
+  const { url } = await startNodeProcess(t)
+  const page = await openPage(t, url)
+  const field = page.getByLabel('Tenant of the service')
+  await field.fill('acme//checkout')
+  for (const address of await page.locator('main a').evaluateAll((all: HTMLAnchorElement[]) => all.map(({ href }) => href))) {
+    t.equal((await fetch(address)).status, 200, address)
+  }
+  await field.press('Enter')
+  await page.getByRole('alert').waitFor()
+  t.strictSame(await violationsOf(page), [])
+  await field.fill('acme/production/checkout')
+  await field.press('Enter')
+  await page.getByRole('button', { name: 'Import' }).waitFor()
+  await page.getByRole('link', { name: 'Services', exact: true }).click()
+  await page.getByRole('link', { name: 'acme/*/checkout' }).waitFor()
 })
 
 test('edits a value, and detects that another client has changed it', { skip }, async (t) => {
@@ -256,7 +277,7 @@ test('signs in with the client certificate of the browser', { skip }, async (t) 
     clientCertificates: [{ origin: url, cert: Buffer.from(certificate), key: Buffer.from(key) }],
   })
   await page.getByText('ann', { exact: true }).waitFor()
-  await page.getByRole('link', { name: 'Operations' }).waitFor()
+  await openFromMore(page, 'Operations')
   t.equal(await page.getByRole('link', { name: 'Sign in' }).count(), 0)
 })
 
@@ -368,7 +389,7 @@ test('has no accessibility violations, and fits a narrow screen', { skip }, asyn
   const { url } = await startNodeProcess(t)
   await fill(url)
   const page = await openPage(t, url, '', { viewport: { width: 360, height: 740 } })
-  const pages = ['', 'data', 'data/acme', 'data/acme/settings', 'data/acme/settings/checkout', 'changes', 'changes/3', 'proposals', 'operations', 'search?text=3', 'sign-in']
+  const pages = ['', 'data', 'data/acme', 'data/acme/settings', 'data/acme/settings/checkout', 'services', 'services/acme', 'changes', 'changes/3', 'proposals', 'operations', 'search?text=3', 'sign-in']
   for (const path of [...pages.map((page) => `#/${page}`), 'docs/', 'docs/start/undo', 'docs/reference/errors']) {
     await page.goto(`${url}/${path}`)
     await page.locator('h1:visible').waitFor()

@@ -5,7 +5,7 @@ import { matches } from '../support/matches.ts'
 import { startNodeProcess } from '../support/node-process.ts'
 import { without } from '../support/requirements.ts'
 import { send } from './data.ts'
-import { addConsole, changedLines, checkAccessibility, openPage } from './page.ts'
+import { addConsole, changedLines, checkAccessibility, openFromMore, openPage } from './page.ts'
 
 before(addConsole)
 
@@ -79,7 +79,7 @@ test('environments', { skip: without('chromium') }, async (t) => {
   })
 
   await t.test('compares the environments in the order of a rollout, and shows the parts that differ', async (t) => {
-    await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name: 'Compare' }).click()
+    await openFromMore(page, 'Compare')
     await cellOf(page, 'url', 3).waitFor()
     t.strictSame(await page.locator('.column a').allTextContents(), ['acme', dev, staging, production])
     t.strictSame(await tableOf(page), {

@@ -3,7 +3,7 @@ import { matches } from '../support/matches.ts'
 import { startNodeProcess } from '../support/node-process.ts'
 import { without } from '../support/requirements.ts'
 import { checkout, fill, keys, send } from './data.ts'
-import { addConsole, checkAccessibility, openPage } from './page.ts'
+import { addConsole, checkAccessibility, openFromMore, openPage } from './page.ts'
 
 before(addConsole)
 
@@ -57,7 +57,7 @@ test('expiry', { skip: without('chromium') }, async (t) => {
     await send(url, 'PUT', `${keys}/here`, { data: true, lease: id })
     await page.goto(`${url}/#/data/acme/settings`)
     await page.getByText('ends with a lease').waitFor()
-    await page.getByRole('link', { name: 'Leases' }).click()
+    await openFromMore(page, 'Leases')
     await page.getByRole('row', { name: `${id} <b>web</b> anonymous` }).getByRole('link', { name: 'acme › settings › here' }).waitFor()
     await checkAccessibility(t, page, 'leases')
     page.once('dialog', (question) => { void question.accept() })

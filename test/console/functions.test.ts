@@ -1,13 +1,58 @@
 import assert from 'node:assert/strict'
+import { generateKeyPairSync } from 'node:crypto'
 import { test } from 'tap'
 import { excerptsOf } from '../../console/pages/compare/excerpts.ts'
-import { familyOf } from '../../console/pages/compare/family.ts'
+import { familyOf as familyOfTenants } from '../../console/pages/compare/family.ts'
+import { briefDifference } from '../../console/pages/changes/brief-difference.ts'
+import { findService, rootsOf, servicesOf } from '../../console/api/services.ts'
 import { parseExact } from '../../console/api/exact.ts'
 import { fromMarkers, toMarkers } from '../../console/parts/text/invisible.ts'
 import { splitLines } from '../../console/parts/text/split-lines.ts'
 import { spansOf } from '../../console/parts/text/violations.ts'
 import { membersOf } from '../../model/json/json-text.ts'
+import { seal } from '../../model/sealed/cipher.ts'
+import { hiddenText } from '../../model/sealed/format.ts'
+import type { PublicKey } from '../../model/sealed/recipient.ts'
 import fc from '../support/fast-check.ts'
+
+const tenantsOf = (names: string[]) => names.map((name) => ({ name, ...name.endsWith('/early') && { ring: true as const } }))
+const familyOf = (names: string[], tenant: string | null): string[] => familyOfTenants(tenantsOf(names), tenant)
+
+const environmentsFirst = ['acme', 'acme/production', 'acme/staging', 'acme/production/early', 'acme/production/checkout/locks',
+  'acme/production/checkout', 'acme/production/live-chat', 'acme/staging/checkout']
+
+test('finds the services in both layouts, also among the tenants of one team', async (t) => {
+  const found = (names: string[]) => Object.fromEntries(servicesOf(tenantsOf(names)).map((service) => (
+    [service.id, [service.root, ...service.environments.map(({ tenant }) => tenant)]])))
+  const checkout = [undefined, 'acme/staging/checkout', 'acme/production/checkout']
+  t.strictSame(found(environmentsFirst), { 'acme/*/checkout': checkout, 'acme/*/live-chat': [undefined, 'acme/production/live-chat'] })
+  t.strictSame(found(environmentsFirst.filter((name) => name.includes('checkout'))), { 'acme/*/checkout': checkout })
+  const chat = ['acme/live-chat/qa', 'acme/live-chat/sandbox', 'acme/live-chat/production']
+  t.strictSame(found(['acme', 'acme/live-chat', ...chat, 'acme/live-chat/production/eu', 'acme/products', 'shop', 'shop/locks']), {
+    'acme/live-chat': ['acme/live-chat', ...chat], 'acme/products': ['acme/products'], shop: ['shop'],
+  })
+  t.strictSame(found(chat), { 'acme/live-chat': [undefined, ...chat] })
+  const services = servicesOf(tenantsOf(environmentsFirst))
+  t.strictSame(rootsOf(findService(services, 'acme/production/checkout/locks')!), checkout.slice(1))
+  t.equal(findService(services, 'acme/production'), undefined)
+})
+
+test('compares a service with itself in the other environments', async (t) => {
+  t.strictSame(familyOf(environmentsFirst, 'acme/production/checkout'), ['acme/staging/checkout', 'acme/production/checkout'])
+  t.strictSame(familyOf(environmentsFirst, 'acme/production/live-chat'), ['acme/production/live-chat'])
+  t.strictSame(familyOf(environmentsFirst, 'acme/production'), ['acme', 'acme/staging', 'acme/production'])
+})
+
+test('shortens a difference, and hides a value that gets sealed', async (t) => {
+  const large = (value: number): string => JSON.stringify(Object.fromEntries([...'abcde'].map((name) => [name, value])))
+  t.strictSame(briefDifference({ before: large(1), data: large(2) }), {
+    lines: [...'abc'].map((field) => ({ field, before: '1', after: '2' })), note: '2 more',
+  })
+  t.strictSame(briefDifference({ before: '1' }).lines, [{ field: '', before: '1', after: undefined }])
+  const publicKey = generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({ format: 'jwk' }) as PublicKey
+  const data = await seal('"hunter2"', { collection: 'env', key: 'PASSWORD' }, [{ name: 'web', publicKey }])
+  t.strictSame(briefDifference({ before: '"hunter2"', data }).lines, [{ field: '', before: `"${hiddenText}"`, after: 'sealed for web' }])
+})
 
 test('chooses the environments around a tenant as columns', async (t) => {
   const names = ['a', 'b', 'b/eu', 'b/prod', 'b/prod/canary', 'b/qa', 'c']

@@ -38,6 +38,18 @@ test('a team that can read only its service', { skip: without('chromium') }, asy
     await checkAccessibility(t, page, 'inherited change')
   })
 
+  await t.test('sees the values, instances, rollouts and changes of its service on one page', async (t) => {
+    await page.getByRole('link', { name: 'Services', exact: true }).click()
+    await page.getByRole('link', { name: 'acme/*/checkout' }).click()
+    const region = (name: string) => page.getByRole('region', { name, exact: true })
+    await region('Values').getByRole('row', { name: /TIMEOUT.*25 .*from acme/ }).waitFor()
+    await page.getByText('1 of 3 in production').waitFor()
+    await region('Instances').getByText('too short').waitFor()
+    await region('Proposals and rollouts').getByText('Smaller pool').waitFor()
+    await region('Recent changes').getByRole('link', { name: /Answer faster.*TIMEOUT.*250 → 25/ }).waitFor()
+    await checkAccessibility(t, page, 'service')
+  })
+
   await t.test('finds no error and nothing unshared behind any link', async (t) => {
     let pending = 0
     const isPage = (address: string): boolean => !/[?&]since=\d+$/.test(address)
@@ -55,7 +67,7 @@ test('a team that can read only its service', { skip: without('chromium') }, asy
         quiet = pending > 0 ? 0 : quiet + 1
         return quiet >= 8
       }, `the page ${link}`)
-      await page.locator('details').evaluateAll((all) => all.forEach((each) => each.setAttribute('open', '')))
+      await page.locator('main details').evaluateAll((all) => all.forEach((each) => each.setAttribute('open', '')))
       await page.evaluate(() => new Promise(requestAnimationFrame))
       const text = await page.locator('main').innerText()
       const errors = [...await page.getByRole('alert').allTextContents(), ...text.match(/.*(hidden|may not read).*/g) ?? []]
@@ -63,7 +75,7 @@ test('a team that can read only its service', { skip: without('chromium') }, asy
       for (const found of await page.locator('a[href^="#/"]').evaluateAll((all) => all.map((a) => a.getAttribute('href')!))) links.add(found)
     }
     t.strictSame(faults, [])
-    const expected = [`#/changes/${ids.crash}`, `#/rollouts/${ids.finished}`, `#/proposals/${ids.proposal}`]
+    const expected = ['#/services/acme%2F*%2Fcheckout', `#/changes/${ids.crash}`, `#/rollouts/${ids.finished}`, `#/proposals/${ids.proposal}`]
     t.strictSame(expected.filter((link) => !links.has(link)), [], `${links.size} pages`)
   })
 
@@ -86,7 +98,7 @@ test('a team that can read only its service', { skip: without('chromium') }, asy
     await waitFor(async () => await statusOf(`changes/${until}`) === 410, 'the gap')
     const ann = await openPage(t, url, `changes?tenant=${production}`, { extraHTTPHeaders: bearer('ann') })
     await ann.getByText(`Tenants with a history limit lack changes up to revision ${until}.`).waitFor()
-    await ann.getByRole('link', { name: /CACHE.*EMERGENCY/ }).click()
+    await ann.getByRole('link', { name: /EMERGENCY.*CACHE/ }).click()
     await ann.getByRole('status').getByText('EMERGENCY: <b>database</b> overloaded').waitFor()
     await ann.getByRole('link', { name: 'Overview' }).click()
     await ann.getByRole('region', { name: 'Changed in your tenants' }).getByText('EMERGENCY').waitFor()

@@ -61,6 +61,13 @@ export async function openPage (
   return page
 }
 
+/** Opens one of the rare pages from the menu. */
+export async function openFromMore (page: Page, name: string): Promise<void> {
+  const menu = page.getByRole('navigation', { name: 'Pages' })
+  await menu.getByText('More').click()
+  await menu.getByRole('link', { name }).click()
+}
+
 /** Waits for differences, and returns their removed and added lines. */
 export async function changedLines (part: Page | Locator): Promise<string[]> {
   await part.getByLabel('Differences').waitFor()

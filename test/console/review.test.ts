@@ -52,7 +52,7 @@ test('two people with single sign-on', { skip: without('chromium') }, async (t) 
     const page = await openPage(t, url, 'proposals', { viewport: { width, height: 800 } }, provider.url)
     await button(page, 'Continue with corp').click()
     await allow(page, account)
-    await page.getByText('No active proposals.').waitFor()
+    await page.getByText('No active proposals or rollouts.').waitFor()
     return page
   }
   const ann = await signIn('ann', 1440)
@@ -213,7 +213,7 @@ test('two people with single sign-on', { skip: without('chromium') }, async (t) 
 
   await t.test('follows, pauses, resumes and aborts a rollout', async (t) => {
     const id = await startRollout(5)
-    await ann.getByRole('link', { name: 'Rollouts' }).click()
+    await ann.getByRole('link', { name: 'Proposals and rollouts', exact: true }).click()
     await ann.getByText('Stage 1 of 1: canary.').click()
     await region(ann, 'Stages').getByText('left of 1 h').waitFor()
     await checkAccessibility(t, ann, 'rollout')

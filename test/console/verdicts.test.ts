@@ -10,7 +10,7 @@ before(addConsole)
 const classesOf = (part: Locator): Promise<string[]> => part.evaluate(({ classList }) => [...classList])
 
 test('the verdict on a write', { skip: without('chromium') }, async (t) => {
-  const { url, page, field, request, read, put, open, click } = await openServices(t)
+  const { url, page, field, request, read, put, open, click, propose } = await openServices(t)
   const report = (tenant: string, revision: number, fields = {}) => request('POST', `${tenantPath(tenant)}/consumers`, {
     name: 'web', inherit: true, intervalSeconds: 3600, revision, ...fields,
   })
@@ -63,12 +63,44 @@ test('the verdict on a write', { skip: without('chromium') }, async (t) => {
   }
 
   await t.test('follows the watch of a last write to a good result', async (t) => {
-    const { revision } = await watch(9)
+    const { previous, revision } = await watch(9)
     t.strictSame(await marks(), ['watching', 'watching', 'tone-active'])
     await checkAccessibility(t, page, 'watched rollout')
     await report(production, revision)
     await decision.getByText('Applied: 2 of 2 instances run with it').waitFor()
+    await page.locator('.decision.tone-good').waitFor()
     t.strictSame(await marks(), ['applied', 'written', 'tone-good'])
+
+    await report(production, previous, { rejected: { revision, reason: 'out of memory' } })
+    await decision.getByText('Applied, but harmful').waitFor()
+    t.strictSame(await marks(), ['harmful', 'harmful', 'tone-bad'], 'a failure after the watch')
+  })
+
+  await t.test('does not show a proposal without stages as a success while it fails', async (t) => {
+    await report(production, await newest())
+    await open(production, 'env', 'DEBUG')
+    await click('Edit')
+    await field.fill('true')
+    await click('Preview')
+    const { id } = await propose()
+    const { previous, revision } = await request('POST', `proposals/${id}/approve`, {})
+    await decision.getByText('Applied, but not confirmed').waitFor()
+    await report(production, previous, { rejected: { revision, reason: 'no debug log' } })
+    await decision.getByText('Applied, but harmful').waitFor()
+    t.strictSame(await classesOf(decision), ['decision', 'tone-bad'])
+
+    await page.goto(`${url}/#/rollouts`)
+    const ended = page.getByRole('list', { name: 'Recently ended' })
+    await ended.waitFor()
+    t.strictSame(await ended.getByRole('link').evaluateAll((all) => all.map((a) => a.getAttribute('href'))), [`#/proposals/${id}`, `#/rollouts/${id - 1}`])
+    t.equal(await ended.locator('.tone-good').count(), 0)
+
+    await open(production)
+    await page.getByRole('link', { name: 'Service page' }).click()
+    await page.getByRole('region', { name: 'Instances' }).getByText('no debug log').waitFor()
+    await page.getByRole('region', { name: 'Recent changes' }).getByText('false → true').waitFor()
+    await page.getByRole('region', { name: 'Comparison' }).waitFor()
+    t.strictSame(await page.locator('.column a').allTextContents(), ['acme/shop', dev, 'acme/shop/staging', production])
   })
 
   await t.test('shows that the cluster has undone a last write', async (t) => {

@@ -1,6 +1,7 @@
 import { Fragment, type ComponentChildren } from 'preact'
-import { useMemo } from 'preact/hooks'
+import { useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import { toMarkers } from '../../parts/text/invisible.ts'
+import { RestrictionMarks } from '../../parts/restrictions.tsx'
 import { RoleMark } from '../../parts/role-mark.tsx'
 import { Source, sourceOf } from '../../parts/source.tsx'
 import { link } from '../../parts/route.ts'
@@ -14,16 +15,19 @@ interface Props {
   chosen: ReadonlySet<string> | null
   onChoose: (keys: string[], isChosen: boolean) => void
   onOpen: (tenant: string, key: string) => void
-  /** Receives the tenants in their new order. */
-  onColumns: (tenants: string[]) => void
+  /** Receives the tenants in their new order. Null if the columns are fixed. */
+  onColumns: ((tenants: string[]) => void) | null
 }
 
 /** Keys in rows and tenants in columns. The arrow keys move between the cells. */
 export function CompareTable (props: Props) {
   const { columns, rows, chosen, onChoose, onColumns } = props
   const tenants = columns.map(({ tenant }) => tenant)
+  const box = useRef<HTMLDivElement>(null)
+  // On a narrow screen, the page of a service starts at production, its last column.
+  useLayoutEffect(() => { if (onColumns === null) box.current!.scrollLeft = box.current!.scrollWidth }, [])
   return (
-    <div class='panel compare' role='region' aria-label='Comparison' tabIndex={0}>
+    <div ref={box} class='panel compare' role='region' aria-label='Comparison' tabIndex={0}>
       <table style={{ '--columns': columns.length }} onKeyDown={moveFocus}>
         <thead>
           <tr>
@@ -33,12 +37,15 @@ export function CompareTable (props: Props) {
             {columns.map(({ tenant, collection }, at) => (
               <th key={tenant} scope='col'>
                 <div class='column'>
-                  <a href={link(['data', tenant, ...collection === undefined ? [] : [collection.name]])}>{tenant}</a>
+                  <a aria-label={toMarkers(tenant)} href={link(['data', tenant, ...collection === undefined ? [] : [collection.name]])}>
+                    {tenant.split(/(?<=\/)/).map((part, index) => <Fragment key={index}>{part}<wbr /></Fragment>)}
+                  </a>
+                  <RestrictionMarks tenant={tenant} />
                   <RoleMark tenant={tenant} />
                   {collection?.shared === true && <span class='badge'>shared</span>}
                   <span class='column-tools'>
-                    {at > 0 && <Tool label={`Move ${tenant} to the left`} sign='←' onClick={() => onColumns(tenants.with(at, tenants[at - 1]!).with(at - 1, tenant))} />}
-                    {columns.length > 1 && <Tool label={`Hide ${tenant}`} sign='×' onClick={() => onColumns(tenants.toSpliced(at, 1))} />}
+                    {onColumns !== null && at > 0 && <Tool label={`Move ${tenant} to the left`} sign='←' onClick={() => onColumns(tenants.with(at, tenants[at - 1]!).with(at - 1, tenant))} />}
+                    {onColumns !== null && columns.length > 1 && <Tool label={`Hide ${tenant}`} sign='×' onClick={() => onColumns(tenants.toSpliced(at, 1))} />}
                   </span>
                 </div>
               </th>

@@ -4,7 +4,7 @@ import type { Caller } from '../../../presentation/responses.ts'
 import { authorText } from '../../../presentation/author-text.ts'
 import { patternCovers } from '../../../model/tenant-pattern.ts'
 import { useCaller } from '../../api/caller.ts'
-import { placeWithSource, type Change } from '../../api/change.ts'
+import { endOf, isConfiguration, placeWithSource, type Change } from '../../api/change.ts'
 import { useLoaded } from '../../api/load.ts'
 import { readPastChange } from '../../api/past-change.ts'
 import { readRoots, rootsMax, type PastChange } from '../../api/reached.ts'
@@ -13,8 +13,8 @@ import { Difference } from '../../parts/difference.tsx'
 import { Moment } from '../../parts/moment.tsx'
 import { Failure } from '../../parts/notice.tsx'
 import { link } from '../../parts/route.ts'
-import { changeLink } from '../change-row.tsx'
-import { endOf, findRecent, type Recent } from './recent.ts'
+import { changeLink } from '../changes/write-row.tsx'
+import { findRecent, type Recent } from './recent.ts'
 
 const updateSeconds = 5
 const shownChanges = 3
@@ -47,10 +47,9 @@ export function RecentWrites () {
 }
 
 /** Selects the tenants that the caller can change or approve, and their ancestors, which can share values with them. */
-function concerns (caller: Caller, { type, tenant, key, lease, rollout }: Change): boolean {
-  // Events, locks and the steps of rollouts would displace the configuration.
-  if (tenant === undefined || lease !== undefined || (type === 'put' && key === undefined)) return false
-  if (rollout !== undefined && type === 'collection-create') return false
+function concerns (caller: Caller, change: Change): boolean {
+  if (!isConfiguration(change)) return false
+  const tenant = change.tenant!
   const own = [...caller.write, ...caller.propose ?? [], ...caller.approve ?? []]
   const depth = tenant.split('/').length
   return own.length === 0 || own.some((pattern) => patternCovers(pattern.split('/').slice(0, depth).join('/'), tenant))

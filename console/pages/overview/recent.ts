@@ -1,4 +1,4 @@
-import type { Change } from '../../api/change.ts'
+import { endOf, type Change } from '../../api/change.ts'
 import { newestRevision, searchBackwards } from '../../api/history.ts'
 import { readReached } from '../../api/reached.ts'
 
@@ -59,10 +59,6 @@ export async function findRecent (
   // After a gap, the earlier writes would wrongly appear as the next ones.
   const earlier = after <= known.last ? known : { writes: [], after, cutWrite: oldest && endOf(oldest) }
   return { ...earlier, last, writes: [...found, ...earlier.writes].slice(0, writesMax) }
-}
-
-export function endOf ({ writeEnd, revision }: Change): number {
-  return writeEnd ?? revision
 }
 
 function shorten (change: Change): Change {

@@ -3,16 +3,14 @@ import type { ProposalSummary } from '../../../presentation/responses.ts'
 import { ApiError } from '../../api/call.ts'
 import { useCaller } from '../../api/caller.ts'
 import { useLoaded } from '../../api/load.ts'
-import { isRolling, readProposals } from '../../api/proposals.ts'
+import { isRolling, readBothKinds, readProposals } from '../../api/proposals.ts'
 import { readReachedRollouts, readRoots } from '../../api/reached.ts'
-import { Details } from '../../parts/details.tsx'
 import { Failure } from '../../parts/notice.tsx'
-import { ProposalList } from '../../parts/proposal-list.tsx'
+import { FoldedList } from '../../parts/proposal-list.tsx'
 import { ReachedRolloutCard } from '../../parts/reached-rollout.tsx'
 import { link } from '../../parts/route.ts'
 
 const updateSeconds = 10
-const shownMax = 5
 const dayMs = 86_400_000
 
 /** The proposals and rollouts that need the caller, and those that the caller waits for. */
@@ -26,7 +24,7 @@ export function Waiting () {
       <section>
         <div class='heading'>
           <h2>Waiting for you {waiting.length > 0 && <span class='count'>{numberText(waiting.length)}</span>}</h2>
-          <a href={link(['proposals'], { all: 'true' })}>All proposals</a>
+          <a href={link(['proposals'], { all: 'true' })}>All proposals and rollouts</a>
         </div>
         <Failure error={error} />
         {waiting.length > 0 && <FoldedList label='Waiting for you' proposals={waiting} />}
@@ -81,16 +79,6 @@ function Reaching ({ listed }: { listed: readonly ProposalSummary[] }) {
   )
 }
 
-function FoldedList ({ label, proposals }: { label: string, proposals: ProposalSummary[] }) {
-  const rest = proposals.slice(shownMax)
-  return (
-    <>
-      <ProposalList label={label} proposals={proposals.slice(0, shownMax)} />
-      {rest.length > 0 && <Details summary={`${numberText(rest.length)} more`}><ProposalList label='More' proposals={rest} /></Details>}
-    </>
-  )
-}
-
 function isOwn ({ actions }: ProposalSummary): boolean {
   return actions.includes('withdraw')
 }
@@ -102,13 +90,11 @@ function needsCaller (proposal: ProposalSummary): boolean {
 
 /** The cluster limits the number of active proposals. */
 async function readActive (signal: AbortSignal): Promise<ProposalSummary[]> {
-  const byId = new Map<number, ProposalSummary>()
-  for (const kind of ['proposals', 'rollouts'] as const) {
-    for (let before: number | null = Number.MAX_SAFE_INTEGER; before !== null;) {
-      const page = await readProposals(kind, { before: String(before) }, signal)
-      for (const proposal of page.items) byId.set(proposal.id, proposal)
-      before = page.next
-    }
+  const active: ProposalSummary[] = []
+  for (let before: number | null = Number.MAX_SAFE_INTEGER; before !== null;) {
+    const page = await readBothKinds({ before: String(before) }, signal)
+    active.push(...page.items)
+    before = page.next
   }
-  return [...byId.values()].sort((a, b) => b.id - a.id)
+  return active
 }

@@ -36,7 +36,7 @@ interface Props {
 /** The state of a proposal in words, and the actions that the node offers to the caller. */
 export function Decision ({ proposal, effects, onChange }: Props) {
   const { state, actions, replacedBy, revision, expiresAt } = proposal
-  const { headline, reason, advice, isBlocked = false } = verdictOf(proposal, effects, useCaller())
+  const { headline, reason, steps, advice, isBlocked = false } = verdictOf(proposal, effects, useCaller())
   const [chosen, setChosen] = useState<Action | 'undo'>()
   const conflict = state === 'outdated' ? reason?.match(/at revision (\d+)$/)?.[1] : undefined
   const close = (): void => setChosen(undefined)
@@ -45,6 +45,7 @@ export function Decision ({ proposal, effects, onChange }: Props) {
       <section class={`decision ${isBlocked ? 'tone-bad' : badgeOf(proposal).tone}`} aria-label='Decision'>
         <div>
           <p role='status'><b>{headline}</b>{reason !== undefined && `: ${reason}`}</p>
+          {steps !== undefined && <ol>{steps.map((step) => <li key={step}>{step}</li>)}</ol>}
           <p class='muted'>
             {advice}
             {state === 'open' && expiresAt !== undefined && <> The proposal expires <Moment time={expiresAt} />.</>}

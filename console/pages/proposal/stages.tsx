@@ -108,7 +108,7 @@ function statusOf ({ state }: Stage, proposal: Proposal): [label: string, tone: 
   if (state === 'skipped') return [state, 'neutral']
   if (proposal.state === 'aborted') return state === 'passed' ? ['taken back', 'neutral'] : ['aborted', 'bad']
   if (state === 'passed') return [state, 'good']
-  return proposal.state === 'paused' ? ['paused', 'warning'] : [state, 'active']
+  return proposal.state === 'paused' ? ['paused', 'warning'] : [state === 'baking' ? 'trying' : 'starting', 'active']
 }
 
 function lastWriteStatusOf (proposal: Proposal): [label: string, toneClass: string] {

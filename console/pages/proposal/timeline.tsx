@@ -7,7 +7,6 @@ import { timeText } from '../../parts/text/format.ts'
 const tones: Record<string, string> = {
   approved: 'good',
   'stage-passed': 'good',
-  finished: 'good',
   outdated: 'warning',
   paused: 'warning',
   retried: 'warning',

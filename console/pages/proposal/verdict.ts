@@ -1,3 +1,5 @@
+import { countText, numberText } from '../../../lib/amounts.ts'
+import { countsOf, instanceCountOf } from '../../../presentation/rollout-progress.ts'
 import type { Caller, ProposalEffects } from '../../../presentation/responses.ts'
 import { patternCovers } from '../../../model/tenant-pattern.ts'
 import type { Proposal } from '../../api/proposals.ts'
@@ -10,6 +12,8 @@ export interface Verdict {
   headline: string
   /** The cause, in the words of a person or of the cluster */
   reason?: string | undefined
+  /** The course of events */
+  steps?: string[]
   advice: string
   /** True if the node would refuse each approval. */
   isBlocked?: boolean
@@ -23,15 +27,37 @@ export function verdictOf (proposal: Proposal, effects: ProposalEffects | undefi
   switch (state) {
     case 'open': return openVerdict(proposal, effects, caller)
     case 'outdated': return { headline: 'Outdated', reason, advice: 'It cannot be approved. A new proposal compares the same values with the current data.' }
-    case 'running': return { headline: 'Rolling out', advice: `${progressText(proposal)} A failure takes the change back.` }
+    case 'running': return { headline: 'Rolling out', reason: trialText(proposal), advice: `${progressText(proposal)} If instances fail, the change is taken back by itself.` }
     case 'paused': return { headline: `Paused${by}`, reason, advice: pauseAdvice(proposal) }
     case 'applied': return appliedVerdict(proposal)
-    case 'aborted': return { headline: `Aborted${by}`, reason, advice: 'The staged values are taken back.' }
+    case 'aborted':
+      return by === '' ? takenBackVerdict(proposal) : { headline: `Aborted${by}`, reason, advice: 'The staged values are taken back.' }
     case 'undone': return { headline: `Undone${by}`, reason, advice: 'The changes were applied, and then taken back.' }
     case 'rejected': return { headline: `Rejected${by}`, reason, advice: unchanged }
     case 'withdrawn': return { headline: `Withdrawn${by}`, reason, advice: unchanged }
     case 'expired': return { headline: 'Expired', reason, advice: unchanged }
   }
+}
+
+/** Says how many instances have the change. */
+function trialText ({ rollout }: Proposal): string | undefined {
+  const counts = countsOf(rollout?.programs ?? [])
+  const tried = counts.picked + counts.trying + counts.rejected + counts.ended
+  if (tried === 0) return undefined
+  const total = instanceCountOf(counts)
+  const others = tried < total ? ', and the others keep the old values' : ''
+  return `the change is being tried on ${numberText(tried)} of ${countText(total, 'instance')}${others}`
+}
+
+/** A failure can end a rollout within a second, so the page explains each step afterwards. */
+function takenBackVerdict ({ reason, events }: Proposal): Verdict {
+  const stage = events.findLast(({ type }) => type === 'stage-started')?.ring
+  const steps = [
+    ...stage === undefined ? [] : [`It was tried on some instances first, up to the stage ${stage}.`],
+    ...reason === undefined ? [] : [`This has stopped it: ${reason}`],
+    'All instances get the old values again. The change was never saved.',
+  ]
+  return { headline: 'The change was taken back', steps, advice: '' }
 }
 
 function openVerdict (proposal: Proposal, effects: ProposalEffects | undefined, caller: Caller): Verdict {
@@ -51,8 +77,8 @@ function appliedVerdict (proposal: Proposal): Verdict {
   if (isWatched === true) return { headline: 'Watching the last write', advice: `${approval} The cluster undoes the write if it harms the consumers.` }
   const headlines = { good: 'Applied', bad: 'Applied, but harmful', unknown: 'Applied, but not confirmed' }
   const { result = 'good', summary } = verdict ?? {}
-  const advice = result === 'good' ? approval : `${approval} The cluster no longer watches the write. Check its consumers.`
-  return { headline: headlines[result], reason: summary, advice }
+  const advice = result === 'good' ? approval : `${approval} The cluster will not undo this write by itself, so check its instances.`
+  return { headline: headlines[result], reason: summary || undefined, advice }
 }
 
 /** Says what an approval causes. */

@@ -1,14 +1,16 @@
-import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { updateText, type Change } from '../api/change.ts'
-import { follow } from '../api/feed.ts'
-import { lastEarlyRevision, newestRevision, searchBackwards, type Filter, type Range } from '../api/history.ts'
-import { excerptOf } from '../parts/text/text-value.ts'
+import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { endOf, updateText, writesOf, type Change } from '../../api/change.ts'
+import { follow } from '../../api/feed.ts'
+import { lastEarlyRevision, newestRevision, searchBackwards, type Filter, type Range } from '../../api/history.ts'
+import { excerptOf } from '../../parts/text/text-value.ts'
 
 /** Older changes are removed from the list. */
-export const listedMax = 10_000
+const changesMax = 10_000
+const writesMax = 1000
 
-/** Number of older changes for which each search looks */
-const step = 200
+/** Each search for older changes ends after this many writes, or after this many changes. */
+const writesStep = 50
+const changesStep = 2000
 
 export interface Selection {
   filter: Filter
@@ -18,8 +20,12 @@ export interface Selection {
 }
 
 export interface ChangeList {
-  /** The changes that were found, with excerpts as their `data`. Undefined until the search has started. */
+  /** The listed changes, with excerpts as their `data`. Undefined until the search has started. */
   range: Range | undefined
+  /** The same changes by their write */
+  writes: Change[][]
+  isLastCut: boolean
+  isFull: boolean
   /** True if the history has no older changes of the selection. */
   isComplete: boolean
   isSearching: boolean
@@ -34,7 +40,7 @@ export function useChangeList (selection: Selection, isPaused: boolean): ChangeL
   const { filter, from, until } = selection
   const [isPast] = useState(until < Date.now())
   const [range, setRange] = useState<Range>()
-  const [wanted, setWanted] = useState(step)
+  const [wanted, setWanted] = useState({ writes: writesStep, changes: changesStep })
   const [connection, setConnection] = useState<{ isConnected?: boolean, error?: Error | undefined }>({})
   const [feedError, setFeedError] = useState<Error>()
   const [searchError, setSearchError] = useState<Error>()
@@ -64,36 +70,46 @@ export function useChangeList (selection: Selection, isPaused: boolean): ChangeL
         if (received.length === 0) requestAnimationFrame(show)
         received.push(...changes.filter(isInTime).map(shorten))
         // Browsers render no frames while the tab is hidden.
-        if (received.length > listedMax) received.splice(0, received.length - listedMax - 1)
+        if (received.length > changesMax) received.splice(0, received.length - changesMax - 1)
       },
     })
   })
 
+  const found = useMemo(() => writesOf(range?.changes ?? []), [range])
   const count = range?.changes.length ?? 0
-  const isComplete = range !== undefined && (range.isTrimmed || range.after <= position.first)
-  const needsMore = range !== undefined && !isComplete && count < Math.min(wanted, listedMax)
+  const isAtEnd = range !== undefined && (range.isTrimmed || range.after <= position.first)
+  // Only the start of the next write proves that the last one is whole.
+  const hasEnough = found.length > wanted.writes || count >= Math.min(wanted.changes, changesMax)
+  const needsMore = range !== undefined && !isAtEnd && !hasEnough
   const isSearching = needsMore && !isPaused && searchError === undefined
   useTask(isSearching, setSearchError, async (signal) => {
     let last = range!.after
     for await (const older of searchBackwards({ filter, after: position.first, last, shorten, signal })) {
-      const [end, found] = [last, older.changes.filter(isInTime)]
+      const [end, selected] = [last, older.changes.filter(isInTime)]
       // The list has moved on if the feed has filled it meanwhile.
       setRange((shown) => shown!.after === end
-        ? { ...older, gapEnd: shown!.gapEnd ?? older.gapEnd, changes: [...shown!.changes, ...found] }
+        ? { ...older, gapEnd: shown!.gapEnd ?? older.gapEnd, changes: [...shown!.changes, ...selected] }
         : shown)
       last = older.after
     }
   })
 
+  const writes = found.slice(0, wanted.writes)
+  const unlisted = found[wanted.writes]?.[0]
   return {
-    range,
-    isComplete,
+    range: unlisted === undefined
+      ? range
+      : { ...range, changes: writes.flat(), after: endOf(unlisted), isTrimmed: false },
+    writes,
+    isLastCut: !isAtEnd && unlisted === undefined,
+    isFull: writes.length >= writesMax || (unlisted === undefined && count >= changesMax),
+    isComplete: isAtEnd && unlisted === undefined,
     isSearching,
     status: feedError !== undefined ? 'Stopped' : isPaused ? 'Paused' : isPast ? 'Past' : connection.isConnected ? 'Live' : 'Connecting',
     error: feedError ?? searchError ?? (isPaused ? undefined : connection.error),
     more () {
       setSearchError(undefined)
-      setWanted(count + step)
+      setWanted({ writes: writes.length + writesStep, changes: count + changesStep })
     },
   }
 }
@@ -131,15 +147,15 @@ async function revisionsOf (
 
 function withNewer (range: Range, newer: Change[]): Range {
   const changes = [...newer, ...range.changes]
-  const removed = changes[listedMax]
+  const removed = changes[changesMax]
   if (removed === undefined) return { ...range, changes }
-  return { changes: changes.slice(0, listedMax), after: removed.revision, isTrimmed: false }
+  return { changes: changes.slice(0, changesMax), after: removed.revision, isTrimmed: false }
 }
 
 function timeOf ({ timestamp }: Change): number {
   return Date.parse(timestamp)
 }
 
-export function shorten (change: Change): Change {
+function shorten (change: Change): Change {
   return change.data === undefined ? change : { ...change, data: updateText(change) ?? excerptOf(change.data) }
 }

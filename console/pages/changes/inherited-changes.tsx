@@ -1,16 +1,16 @@
 import { useState } from 'preact/hooks'
-import type { TenantHistory } from '../../presentation/responses.ts'
-import { url, type ApiError } from '../api/call.ts'
-import type { Change } from '../api/change.ts'
-import { callExact } from '../api/exact.ts'
-import { useLoaded } from '../api/load.ts'
-import { Failure } from '../parts/notice.tsx'
-import { shorten, type Selection } from './change-list.ts'
-import { ChangeRow } from './change-row.tsx'
+import type { TenantHistory } from '../../../presentation/responses.ts'
+import { url, type ApiError } from '../../api/call.ts'
+import { writesOf, type Change } from '../../api/change.ts'
+import { callExact } from '../../api/exact.ts'
+import { useLoaded } from '../../api/load.ts'
+import { Failure } from '../../parts/notice.tsx'
+import type { Selection } from './change-list.ts'
+import { WriteList } from './write-row.tsx'
 
 const refreshSeconds = 5
 
-/** Number of changes and of pages at first. Each click for older changes doubles it. */
+/** Number of writes and of pages at first. Each click for older changes doubles it. */
 const firstCount = 5
 
 /** The changes of ancestors that have reached the tenant of a selection. Shows nothing if there are none. */
@@ -20,35 +20,35 @@ export function InheritedChanges ({ selection, isPaused }: { selection: Selectio
     (signal) => readInherited(selection, count, signal), [count, isPaused], isPaused ? 0 : refreshSeconds)
   // The list of the tenant's own changes reports a wrong name or a missing right.
   if (found === undefined) return [403, 404].includes((error as ApiError)?.status) ? null : <Failure error={error} />
-  if (found.changes.length === 0 && !found.hasMore) return null
+  if (found.writes.length === 0 && !found.hasMore) return null
   return (
     <section class='inherited-changes' aria-label='Inherited changes'>
       <h2>Inherited changes</h2>
       <Failure error={error} />
-      <div class='panel'>
-        {found.changes.map((change) => <ChangeRow key={change.revision} change={change} />)}
-      </div>
+      <WriteList label='Inherited writes' writes={found.writes} isLastCut={found.isLastCut} />
       {found.hasMore && <button class='quiet' onClick={() => setCount(2 * count)}>Show older inherited changes</button>}
       <h2>Own changes</h2>
     </section>
   )
 }
 
-/** Returns up to `count` changes from up to `count` pages. */
+/** Returns up to `count` writes from up to `count` pages. */
 async function readInherited (
   selection: Selection, count: number, signal: AbortSignal
-): Promise<{ changes: Change[], hasMore: boolean }> {
+): Promise<{ writes: Change[][], isLastCut: boolean, hasMore: boolean }> {
   const { tenant, collection } = selection.filter
   const query = new URLSearchParams({ inherit: 'true', own: 'false', ...collection !== undefined && { collection } })
   const changes: Change[] = []
   let hasMore = true
-  for (let pages = 0; hasMore && pages < count && changes.length < count; pages++) {
+  for (let pages = 0; hasMore && pages < count && writesOf(changes).length <= count; pages++) {
     const page = await callExact<TenantHistory<string>>(`${url`tenants/${tenant}/history`}?${query}`, { signal })
-    changes.push(...page.changes.filter((change) => isSelected(change, selection)).map(shorten))
+    changes.push(...page.changes.filter((change) => isSelected(change, selection)))
     hasMore = page.next !== null
     query.set('before', String(page.next))
   }
-  return { changes: changes.slice(0, count), hasMore: hasMore || changes.length > count }
+  const writes = writesOf(changes)
+  const hasUnlisted = writes.length > count
+  return { writes: writes.slice(0, count), isLastCut: hasMore && !hasUnlisted, hasMore: hasMore || hasUnlisted }
 }
 
 function isSelected (change: Change, { filter: { key, tag, author }, from, until }: Selection): boolean {

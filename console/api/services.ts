@@ -1,0 +1,103 @@
+/**
+ * Finds the services in the names of tenants. The cluster knows only tenants, so the usual names of environments
+ * distinguish the two layouts: `acme/production/checkout` and `acme/checkout/production`.
+ */
+import type { Tenant } from '../../presentation/responses.ts'
+
+export type NamedTenant = Pick<Tenant, 'name' | 'ring'>
+
+export interface Service {
+  /** The name of its tenant. If environments come first, it has a star in their place, as in a role. */
+  id: string
+  name: string
+  /** In the order in which a change passes them. Empty for a service that is a single tenant. */
+  environments: { name: string, tenant: string }[]
+  /** The readable tenant that contains the whole service, if there is one */
+  root: string | undefined
+}
+
+/** Short words must be the whole name, so that a service such as `live-chat` is no environment. */
+const environmentName = /^((pre)?prod(uction)?|stag(e|ing))(?![a-z])|^(dev(elopment)?|local|test(ing)?|qa|uat|live)$/i
+
+/** Children with these names are parts of a service. */
+const partName = /^(locks|canary)$/
+
+/** Usual names of environments, in the order in which a change passes them. Other names come before production. */
+const stages = [/^(dev|local)/i, /^(test|qa|int)/i, /^(stag|uat|pre)/i, /^(?!prod|live|canary)/i, /^canary/i, /^/]
+
+/** @param tenants the tenants that the caller can read */
+export function servicesOf (tenants: readonly NamedTenant[]): Service[] {
+  const readable = new Set(tenants.map(({ name }) => name))
+  const childrenOf = treeOf(tenants)
+  const single = (id: string): Service => ({ id, name: lastSegmentOf(id), environments: [], root: id })
+
+  /** Deep in the tree, a few children of an environment are rather its regions. */
+  const holdsServices = (environment: string): boolean => (
+    childrenOf(environment).length > (environment.split('/').length <= 2 || !readable.has(environment) ? 0 : 3))
+
+  function inEnvironments (parent: string, environments: string[]): Service[] {
+    if (!environments.some(holdsServices)) {
+      if (parent === '') return environments.map(single)
+      const named = environments.map((tenant) => ({ name: lastSegmentOf(tenant), tenant }))
+      return [{ ...single(parent), environments: named, root: readable.has(parent) ? parent : undefined }]
+    }
+    const byName = new Map<string, Service>()
+    for (const tenant of environments.flatMap(childrenOf).filter((name) => readable.has(name))) {
+      const name = lastSegmentOf(tenant)
+      if (!byName.has(name)) byName.set(name, { id: `${parent && `${parent}/`}*/${name}`, name, environments: [], root: undefined })
+      byName.get(name)!.environments.push({ name: lastSegmentOf(parentOf(tenant)), tenant })
+    }
+    return [...byName.values()]
+  }
+
+  function below (parent: string): Service[] {
+    const children = childrenOf(parent)
+    if (children.length === 0) return parent === '' ? [] : [single(parent)]
+    if (!children.some(isEnvironment)) return children.flatMap(below)
+    // A sibling of an environment is one too, unless it has environments of its own.
+    const isGroup = (child: string): boolean => !isEnvironment(child) && childrenOf(child).some(isEnvironment)
+    const environments = children.filter((child) => !isGroup(child)).sort(byStage)
+    return [...inEnvironments(parent, environments), ...children.filter(isGroup).flatMap(below)]
+  }
+
+  return below('').sort((a, b) => a.name.localeCompare(b.name) || a.id.localeCompare(b.id))
+}
+
+/** Returns a function that lists the children of a tenant. It includes the ancestors that the caller cannot read. */
+function treeOf (tenants: readonly NamedTenant[]): (parent: string) => string[] {
+  const children = new Map<string, Set<string>>()
+  for (const { name, ring } of tenants) {
+    if (ring === true || partName.test(lastSegmentOf(name))) continue
+    for (let child = name; child !== ''; child = parentOf(child)) {
+      children.set(parentOf(child), (children.get(parentOf(child)) ?? new Set<string>()).add(child))
+    }
+  }
+  return (parent) => [...children.get(parent) ?? []]
+}
+
+/** Returns the highest readable tenants of a service. */
+export function rootsOf ({ root, environments }: Service): string[] {
+  return root === undefined ? environments.map(({ tenant }) => tenant) : [root]
+}
+
+/** Finds a service by its id, or by a tenant inside it. */
+export function findService (services: readonly Service[], name: string): Service | undefined {
+  return services.find((service) => service.id === name || rootsOf(service).some((root) => `${name}/`.startsWith(`${root}/`)))
+}
+
+export function isEnvironment (tenant: string): boolean {
+  return environmentName.test(lastSegmentOf(tenant))
+}
+
+export function byStage (a: string, b: string): number {
+  const rankOf = (tenant: string): number => stages.findIndex((stage) => stage.test(lastSegmentOf(tenant)))
+  return rankOf(a) - rankOf(b) || a.localeCompare(b)
+}
+
+export function parentOf (tenant: string): string {
+  return tenant.slice(0, Math.max(0, tenant.lastIndexOf('/')))
+}
+
+function lastSegmentOf (tenant: string): string {
+  return tenant.slice(tenant.lastIndexOf('/') + 1)
+}

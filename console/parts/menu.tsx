@@ -1,0 +1,51 @@
+import { useEffect, useRef } from 'preact/hooks'
+import type { Caller } from '../../presentation/responses.ts'
+import { link } from './route.ts'
+
+const daily = { '': 'Overview', services: 'Services', data: 'Data', proposals: 'Proposals', changes: 'Changes' }
+
+const rare = { compare: 'Compare', search: 'Search', leases: 'Leases', access: 'Access', operations: 'Operations' }
+
+/** @param page the first name in the current address */
+export function Menu ({ caller, page }: { caller: Caller, page: string }) {
+  const more = useRef<HTMLDetailsElement>(null)
+  useEffect(() => {
+    const close = ({ target }: Event): void => {
+      if (!more.current!.firstElementChild!.contains(target as Node)) more.current!.open = false
+    }
+    addEventListener('click', close)
+    return () => removeEventListener('click', close)
+  }, [])
+  const onKeyDown = ({ key }: KeyboardEvent): void => {
+    if (key !== 'Escape') return
+    more.current!.open = false
+    more.current!.querySelector('summary')!.focus()
+  }
+  const current = page === 'rollouts' ? 'proposals' : page
+  const linksTo = (pages: Record<string, string>) => Object.entries(pages).map(([name, title]) => isOffered(name, caller) && (
+    <a key={name} href={link(name === '' ? [] : [name])} aria-current={name === current ? 'page' : undefined}>
+      {title}{name === 'proposals' && <span class='wide'>&nbsp;and rollouts</span>}
+    </a>
+  ))
+  return (
+    <nav aria-label='Pages'>
+      {linksTo(daily)}
+      <details class='more' ref={more} onKeyDown={onKeyDown}>
+        <summary>More</summary>
+        <div class='panel'>
+          {linksTo(rare)}
+          <hr />
+          <a href='changewell.mjs' download>Command line</a>
+          <a href='documentation'>API</a>
+        </div>
+      </details>
+    </nav>
+  )
+}
+
+function isOffered (page: string, { admin, metrics, audit, write, propose = [], approve = [] }: Caller): boolean {
+  if (admin) return true
+  if (page === 'operations') return metrics
+  if (page === 'access') return audit === true || [...write, ...propose, ...approve].length > 0
+  return page !== 'leases' || write.length > 0
+}
