@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import { matches } from '../../test/support/matches.ts'
 import { startNode, type TestNode } from '../../test/support/node.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
-import { startSharedNode, testClients } from './case.ts'
+import { startSharedNode, testClients, testWriters } from './case.ts'
 import { FaultProxy, hangUp, problem, respond, silence, type Exchange } from './fault-proxy.ts'
 import type { Replica } from './replica.ts'
 import { Rollout, Service } from './service.ts'
@@ -12,8 +12,10 @@ const shared = await startSharedNode()
 
 const isStream = (url = ''): boolean => url.startsWith('/changes?')
 const isReport = (url = ''): boolean => url.endsWith('/consumers')
-const catchUpsOf = (proxy: FaultProxy): number => proxy.requests.filter(({ url }) => /^\/tenants\/\d+\/changes/.test(url)).length
-const keysIn = async (replica: Replica): Promise<string[]> => (await replica.steps()).flatMap(({ changes }) => changes.map(({ key }) => key))
+const catchUpsOf = (proxy: FaultProxy): number => (
+  proxy.requests.filter(({ url }) => /^\/tenants\/\d+\/changes/.test(url)).length)
+const keysIn = async (replica: Replica): Promise<string[]> => (
+  (await replica.steps()).flatMap(({ changes }) => changes.map(({ key }) => key)))
 
 /** Repeats the request as a node does, because an attempt can time out on a busy machine. */
 async function askUntilMoved (node: TestNode, load: string): Promise<void> {
@@ -134,6 +136,23 @@ testClients('ends both streams if it closes during a move', async (t, adapter) =
   const { request: { socket } } = await attempt
   await replica.call('close')
   await t.resolves(waitFor(() => socket.destroyed && node.app.feed.streams === 0, 'the end of both streams'))
+})
+
+testWriters('finishes a running write after a move', async (t, adapter) => {
+  const node = await startNode(t)
+  const tenant = await Tenant.create(node)
+  const proxy = await FaultProxy.open(t, node.url)
+  const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
+  await waitFor(() => node.app.feed.streams === 1, 'the stream')
+  const writes: Exchange[] = []
+  proxy.fault = (exchange) => exchange.request.method === 'GET' ? proxy.forward(exchange) : writes.push(exchange)
+  const written = replica.call('put', { collection: 'settings', key: 'key', text: '1' })
+  await waitFor(() => writes.length === 1, 'the write')
+  await askUntilMoved(node, 'all')
+  await replica.reached(await tenant.put('after', 1))
+  proxy.forward(writes[0]!)
+  await written
+  t.equal(writes.length, 1, 'the write is sent once')
 })
 
 testClients('catches up, reports and follows on one connection', async (t, adapter) => {
