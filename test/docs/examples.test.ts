@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
@@ -44,6 +44,9 @@ function patternOf (output: string): RegExp {
 }
 
 const separator = '\x1e'
+
+/** An `until` loop of a page never ends if an earlier step has failed. */
+const scriptMsMax = 10 * 60_000
 
 const rejectedWrite = [
   'changewell tenants create acme',
@@ -146,9 +149,10 @@ for (const { path, tokens, section, end, setup, needs = [], saved = [], ports = 
     writeFileSync(join(directory, 'bin/changewell'), `#!/bin/sh\nexec ${process.execPath} ${program()} "$@"\n`, { mode: 0o700 })
     const commands = examples.map(({ command }) => `${command}\nprintf '\\036'\n`).join('')
     writeFileSync(join(directory, 'script'), `stty cols 200\ncurl () { command curl -s "$@"; }\n${commands}`)
-    const output = execFileSync('script', ['--quiet', '--command', 'bash script', '/dev/null'], {
+    const { stdout, stderr, status, error } = spawnSync('script', ['--quiet', '--command', 'bash script', '/dev/null'], {
       cwd: directory,
       encoding: 'utf8',
+      timeout: scriptMsMax,
       env: {
         PATH: `${join(directory, 'bin')}:${process.env.PATH}`,
         CHANGEWELL_URL: url,
@@ -157,7 +161,12 @@ for (const { path, tokens, section, end, setup, needs = [], saved = [], ports = 
         BOB: tokenOf('bob'),
       },
     })
-    const outputs = output.split(separator)
+    const outputs = (stdout ?? '').split(separator)
+    if (error !== undefined || status !== 0) {
+      const transcript = outputs.map((output, index) => `$ ${examples[index]?.command ?? ''}\n${output}`).join('')
+      t.fail(`the script did not finish: ${error?.message ?? stderr}`, { output: stripVTControlCharacters(transcript).replaceAll('\r', '') })
+      return
+    }
     examples.forEach((example, index) => matches(t, normalized(outputs[index] ?? ''), patternOf(example.output), example.command))
   })
 }
