@@ -27,7 +27,7 @@ const urlLimits: Limits = () => ({ pattern: '^(https://|http://(localhost|127(\\
 
 export const webhook = Type.Object({
   name: Type.String({ pattern: '^[a-z0-9][a-z0-9-]{0,62}$', description: 'Unique name, used in errors, metrics and logs.' }),
-  url: Type.String({ maxLength: 2048, description: 'URL that receives a POST request with the write. It must use https, or http with a loopback address.', limits: urlLimits }),
+  url: Type.String({ maxLength: 2048, description: 'URL that receives a POST request with the write. It must use https, or http with a loopback address. To trust another CA, set `NODE_EXTRA_CA_CERTS` on each node.', limits: urlLimits }),
   tenant: Type.Optional(Type.String({ description: 'Name of a tenant. Calls the webhook only for writes to this tenant and its child tenants.', limits: tenantNameLimits })),
   inherit: Type.Optional(Type.Boolean({ description: 'Also calls the webhook if an ancestor of `tenant` changes a shared key, or starts or stops sharing a collection. Requires `tenant` and cluster version 3.' })),
   tag: Type.Optional(Type.String({ minLength: 1, description: 'Calls the webhook only for changes with this tag.' })),

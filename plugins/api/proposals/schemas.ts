@@ -1,5 +1,5 @@
 import { proposalEventTypes, proposalLimits, proposalStates } from '../../../model/proposal-record.ts'
-import { pauseCauses, rolloutLimits, stageStates } from '../../../model/rollout.ts'
+import { pauseCauses, rolloutLimits, stageStates, type PauseCause } from '../../../model/rollout.ts'
 import { instanceStates, programsListedMax, untriedCauses } from '../../../model/trial.ts'
 import { verdictResults } from '../../../model/verdict/types.ts'
 import { Type } from '../../../lib/schema-type.ts'
@@ -49,13 +49,27 @@ const state = Type.Enum([...proposalStates], {
   description: '`open`: waits for an approval. `outdated`: its data has changed. `running` and `paused`: its rollout has not ended. All other states are results.',
 })
 
+const pauseMeanings: Record<PauseCause, string> = {
+  manual: 'a person has paused the rollout, and must resume it',
+  restored: 'the cluster was restored or recovered, and a person must resume the rollout',
+  'incomplete-list': 'consumers can be missing, for example with a node',
+  'no-consumers': 'no ring has a consumer that could try the values',
+  'empty-ring': 'the ring of a stage has lost all its consumers',
+  'no-confirmation': 'a consumer has not confirmed the values for a minute',
+  'health-unknown': 'the health check has no result',
+  'write-failed': 'the next write has failed or timed out, and is retried',
+  'other-rollout': 'after an unclear failure, the rollouts for these tenants run one after the other',
+  recovering: 'the second attempt waits until the instances are back',
+  frozen: 'a tenant that the write reaches is frozen',
+}
+
 const stage = Type.Object({
   ...stageRequest.properties,
   ring: Type.String({ description: 'A percentage, or the last segment of the name of a ring. If the reached tenants have different stages, it also names its tenant, as in `5% of acme/production`.' }),
   source: Type.Optional(Type.Enum(['protection', 'default'], { description: 'Where the stage comes from. Absent if the author has named it.' })),
   percent: Type.Optional(Type.Number({ description: 'Set if the cluster picks the processes.' })),
   tenants: Type.Array(Type.String(), { description: 'Full names of the rings. Empty with `percent`.' }),
-  state: Type.Enum([...stageStates], { description: '`skipped` if no consumer could try the values, or a person has finished the rollout early. An aborted rollout keeps the states that its stages had.' }),
+  state: Type.Enum([...stageStates], { description: '`pending`: its consumers have the old values. `confirming`: they get the new values, and not all have confirmed them. `baking`: its time runs. `passed`: the consumers were healthy for that time. `skipped`: no consumer could try the values, or a person has finished the rollout early. An aborted rollout keeps the states that its stages had.' }),
   secondsLeft: integer('Estimate of the time that the stage still has to bake.'),
 })
 
@@ -129,7 +143,8 @@ export const proposal = Type.Object({
   state,
   reason: Type.Optional(Type.String({ description: 'Why the proposal has this state.' })),
   pauseCause: Type.Optional(Type.String({
-    description: `Only in the state \`paused\`: ${pauseCauses.map((cause) => `\`${cause}\``).join(', ')}. Later releases can add causes.`,
+    description: 'Only in the state `paused`. Test this field instead of `reason`, whose wording can change. ' +
+      `${pauseCauses.map((cause) => `\`${cause}\`: ${pauseMeanings[cause]}.`).join(' ')} Later releases can add causes.`,
   })),
   author: Type.Optional(Type.String({ description: 'Identity that made the proposal. Absent for a rollout of an anonymous caller.' })),
   ...attribution,
