@@ -165,9 +165,10 @@ export class FeedStream {
     const { response, framing, renderProblem } = this.#options
     if (problem !== undefined && !response.writableEnded) response.write(renderProblem(problem, framing))
     // A reader that used the connection again would return to the stopping node.
-    const socket = reason === 'shutdown' && response.chunkedEncoding ? response.socket : null
+    const { socket, chunkedEncoding: isHttp1 } = response
+    if (reason === 'shutdown' && isHttp1) response.once('finish', () => socket?.end())
     if (reason === 'stalled' || this.#isBlocked) response.destroy()
-    else response.end(() => socket?.end())
+    else response.end()
     if (response.closed) return
     const grace = setTimeout(() => response.destroy(), endGraceMs).unref()
     response.once('close', () => clearTimeout(grace))
