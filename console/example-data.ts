@@ -45,16 +45,17 @@ function newService (service: string): object[] {
   ]
 }
 
+const publicKey = generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({ format: 'jwk' }) as PublicKey
+
 async function sealed (key: string): Promise<unknown> {
-  const publicKey = generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({ format: 'jwk' }) as PublicKey
   return JSON.parse(await seal('"example"', { collection: 'config', key }, [{ name: 'checkout', publicKey }]))
 }
 
 /** Fills a new cluster, and returns the ids of proposals in several states. */
 export async function fill (url: string): Promise<Record<string, number>> {
-  async function send (user: string, path: string, body?: object): Promise<Required<ProposalSummary>> {
+  async function send (user: string, path: string, body?: object, method = 'POST'): Promise<Required<ProposalSummary>> {
     const headers = { 'content-type': 'application/json', authorization: `Bearer ${tokenOf(user)}` }
-    const response = await fetch(`${url}/${path}`, { headers, ...body && { method: 'POST', body: JSON.stringify(body) } })
+    const response = await fetch(`${url}/${path}`, { headers, ...body && { method, body: JSON.stringify(body) } })
     if (!response.ok) throw new Error(await response.text())
     return await response.json() as Required<ProposalSummary>
   }
@@ -84,6 +85,7 @@ export async function fill (url: string): Promise<Record<string, number>> {
     ...puts(checkout, { payment: { ...payment, retries: 1 }, 'legacy-basket': true }),
   ])
   await send('ops', 'tokens', { name: 'deploy', read: ['acme'], propose: ['acme'], expiresSeconds: 90 * 86_400 })
+  await send('ops', `tenants/${encodeURIComponent(checkout)}/recipients/checkout`, { publicKey }, 'PUT')
   const large = await propose('ben', 'Move to the new databases', services.filter((name) => name !== 'checkout').flatMap((name) => (
     puts(production(name), { 'db.url': `postgres://prod-db-2/${name}`, 'db.tls': true }))))
   const rejected = await propose('ben', 'Log all requests', puts(production('auth'), { 'log.level': 'debug' }))

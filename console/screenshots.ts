@@ -110,6 +110,7 @@ async function save (
         await page.goto(`${url}/#/${pages[name]}`)
         await page.locator('h1:visible').last().waitFor()
         if (name === 'key') await page.locator('.history summary').first().click()
+        if (['service', 'team', 'changes'].includes(name)) await page.locator('.writes ins').first().waitFor()
         await page.waitForTimeout(2000)
         const file = widths.length === 1 && themes.length === 1 ? name : `${name}-${width}-${colorScheme}`
         await page.mouse.move(0, 0)

@@ -54,7 +54,7 @@ function takenBackVerdict ({ reason, events }: Proposal): Verdict {
   const stage = events.findLast(({ type }) => type === 'stage-started')?.ring
   const steps = [
     ...stage === undefined ? [] : [`It was tried on some instances first, up to the stage ${stage}.`],
-    ...reason === undefined ? [] : [`This has stopped it: ${reason}`],
+    ...reason === undefined ? [] : [`It did not pass: ${reason}`],
     'All instances get the old values again. The change was never saved.',
   ]
   return { headline: 'The change was taken back', steps, advice: '' }
