@@ -26,7 +26,7 @@ export interface StreamOptions {
   authorization?: string
   prefer?: string
   /** The header Changewell-Move. */
-  move?: string
+  move?: string | undefined
   /** Called for each change. */
   onChange?: (change: HistoryChange) => void
 }

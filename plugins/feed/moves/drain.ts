@@ -11,6 +11,10 @@ export interface DrainOptions {
 
 const tickMs = 50
 const peerCheckMs = 1000
+
+/** Peers can be unready for a moment after the leadership transfer, or slow because of the new readers. */
+const missedChecksMax = 3
+
 const readersPerSecondMin = 60
 
 /** Behind a load balancer, an attempt can reach this node again, so the node repeats its request. */
@@ -47,11 +51,11 @@ export async function drain ({ feed, durationMsMax, hasPeers }: DrainOptions): P
   const start = performance.now()
   const pacedMs = Math.max(durationMsMax / 2, durationMsMax - moveMsMax)
   const perMs = Math.max(readersPerSecondMin / 1000, turns.length / pacedMs)
-  const peers = { exist: true }
-  const timer = setInterval(async () => { peers.exist = await hasPeers() }, peerCheckMs)
-  for (let next = 0; peers.exist && (next < turns.length || feed.streams > 0); await sleep(tickMs)) {
+  const checks = { missed: 0 }
+  const timer = setInterval(async () => { checks.missed = await hasPeers() ? 0 : checks.missed + 1 }, peerCheckMs)
+  for (let next = 0; next < turns.length || feed.streams > 0; await sleep(tickMs)) {
     const elapsedMs = performance.now() - start
-    if (elapsedMs > durationMsMax) break
+    if (elapsedMs > durationMsMax || checks.missed >= missedChecksMax) break
     while (next < Math.min(turns.length, 1 + elapsedMs * perMs)) turns[next++]!()
   }
   clearInterval(timer)
