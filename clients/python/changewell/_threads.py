@@ -79,12 +79,11 @@ def start_thread(run: Callable[[], None]) -> Event:
             ended.set()
             _close_hub()
 
-    if _is_patched():
-        # Import locks need the event loop of gevent, so two threads must not import its parts at once.
-        gevent = sys.modules["gevent"]
-        _ = gevent.get_hub(), gevent.config.resolver, gevent.config.threadpool
     # gunicorn imports gevent in its master, but patches `threading` only in the workers.
     if "gevent" in sys.modules:
+        # Import locks break if two threads import at once, or if the patch comes during an import.
+        gevent = sys.modules["gevent"]
+        _ = _is_patched() and gevent.get_hub(), gevent.config.resolver, gevent.config.threadpool
         _native("start_new_thread")(run_to_end, ())
     else:
         threading.Thread(target=run_to_end, name=f"changewell {run.__qualname__}", daemon=True).start()
