@@ -16,8 +16,8 @@ export function buildProject (dist: string | undefined): string {
   return 'dist'
 }
 
-/** A child process must exit within this time after SIGTERM. */
-const graceMs = 10_000
+/** A child process must exit within this time after SIGTERM, as in the chart and the systemd unit. */
+const graceMs = 60_000
 
 /** A server must report its address within this time. */
 const startMs = 30_000
@@ -64,19 +64,19 @@ export function startNode (args: string[]): ChildProcess {
   })
 }
 
-/** Stops the child with SIGTERM, or with SIGKILL after a timeout. */
-export async function endChild (child: ChildProcess): Promise<void> {
+/** Stops the child with a signal, or with SIGKILL after a timeout. */
+export async function endChild (child: ChildProcess, signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null || child.pid === undefined) return
   const exited = once(child, 'exit')
   const force = setTimeout(() => child.kill('SIGKILL'), graceMs)
-  child.kill('SIGTERM')
+  child.kill(signal)
   await exited
   clearTimeout(force)
 }
 
 /** Stops all children that are still running. */
 export async function endChildren (): Promise<void> {
-  await Promise.all([...running].map(endChild))
+  await Promise.all([...running].map((child) => endChild(child)))
 }
 
 /**

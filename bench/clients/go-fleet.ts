@@ -11,7 +11,7 @@ export function buildFleet (folder: string): (flags: Record<string, string | num
   execFileSync('go', ['build', '-C', 'clients/go', '-buildvcs=false', '-o', program, './internal/fleet'])
   return (flags) => new Promise((resolve, reject) => {
     const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`)
-    const child = startChild(program, args, { stdio: ['ignore', 'pipe', 'inherit'] })
+    const child = startChild(program, args, { stdio: ['pipe', 'pipe', 'inherit'] })
     child.stdout!.once('data', () => resolve(child))
     child.once('exit', () => reject(new Error('the replicas did not open')))
   })

@@ -6,7 +6,7 @@ import type { ElectionCluster } from './cluster.ts'
 /** Starts processes that use all available CPU time. Returns a function that stops them. */
 function startCpuLoad (count: number): () => Promise<void> {
   const children = Array.from({ length: count }, () => startChild(process.execPath, ['-e', 'for (;;);'], { stdio: 'ignore' }))
-  return async () => { await Promise.all(children.map(endChild)) }
+  return async () => { await Promise.all(children.map((child) => endChild(child))) }
 }
 
 /** The results for one pair of timeouts. */

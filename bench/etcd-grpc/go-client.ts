@@ -21,10 +21,13 @@ export interface GoJob {
   hasRequestId?: boolean
 }
 
-/** Opens streams, sends changes to all of them, or closes them. `filter` is the query of a stream in Changewell. */
+/**
+ * Opens streams, sends changes to all of them, or closes them. `filter` is the query of a stream in Changewell. `resume`
+ * is `deliver` after a restart of etcd.
+ */
 export type ReadersJob =
   { operation: 'connect', readers: number, callers: number, filter: string } |
-  { operation: 'deliver', changes: number } |
+  { operation: 'deliver' | 'resume', changes: number } |
   { operation: 'disconnect' }
 
 /** The load client in Go, which runs in its own process and does one job at a time. */
@@ -41,6 +44,10 @@ export class GoClient {
     if (certificateFolder !== undefined) args.push(certificateFolder)
     this.#child = startChild(program, args, { stdio: ['pipe', 'pipe', 'inherit'] })
     this.#results = createInterface({ input: this.#child.stdout! })[Symbol.asyncIterator]()
+  }
+
+  kill (signal: NodeJS.Signals): void {
+    this.#child.kill(signal)
   }
 
   /** @throws Error when a request fails; the program has then printed the reason */

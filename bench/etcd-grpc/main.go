@@ -59,6 +59,10 @@ func main() {
 		if jobs.Decode(&next) != nil {
 			return
 		}
+		if next.Operation == "resume" {
+			// After a crash of etcd, a put on the old connection would fail.
+			streams["etcd"].put, next.Operation = etcd(etcdPort, value)["put"], "deliver"
+		}
 		hasNewKeys, hasRequestID = next.HasNewKeys, next.HasRequestID
 		if err := results.Encode(dispatch(next, servers[next.Server], streams[next.Server])); err != nil {
 			log.Fatal(err)

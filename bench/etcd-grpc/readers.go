@@ -13,7 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-const deliveryTimeout = time.Minute
+const deliveryTimeout = 10 * time.Minute
 
 // watch opens a connection, and returns when the server has confirmed the watch. It calls onChange for each later
 // change of key(0), until the context ends.

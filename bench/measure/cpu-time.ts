@@ -18,6 +18,12 @@ export function childCpuSeconds (): Promise<number> {
   return secondsIn('/proc/self/stat', [13, 14])
 }
 
+/** Memory of a process in RAM. NaN on systems without /proc. */
+export async function residentMiB (pid: number): Promise<number> {
+  const status = await readFile(`/proc/${pid}/status`, 'utf8').catch(() => '')
+  return Number(/^VmRSS:\s*(\d+)/m.exec(status)?.[1]) / 1024
+}
+
 /** Activity of a process's threads since their start. */
 export interface ThreadTimes {
   /** CPU time of the main thread, which runs JavaScript. */

@@ -18,7 +18,7 @@ export interface NodeOptions {
 export interface NodeProcess {
   pid: number
   port: number
-  stop: () => Promise<void>
+  stop: (signal?: NodeJS.Signals) => Promise<void>
 }
 
 /** Starts a node of the build on a free port of the loopback interface. */
@@ -27,7 +27,7 @@ export async function startBuiltNode ({ dist, dataDir, nodeArgs = [], env = {} }
     env: { CHANGEWELL_PORT: '0', CHANGEWELL_PEER_PORT: '0', CHANGEWELL_DATA_DIR: dataDir, CHANGEWELL_LOG_FORMAT: 'json', ...env },
   })
   const [, port] = await waitForLine(child, /https?:\/\/[^\s"]*:(\d+)/)
-  return { pid: child.pid!, port: Number(port), stop: () => endChild(child) }
+  return { pid: child.pid!, port: Number(port), stop: (signal) => endChild(child, signal) }
 }
 
 const keys = '/tenants/bench/collections/values/keys'
@@ -62,9 +62,11 @@ export interface ClusterOptions {
 }
 
 export interface BenchCluster extends BenchServer {
-  follower: Target
-  /** Restarts the first node on its ports, and makes it the leader again. This changes `pid` and `pids`. */
-  restartLeader: () => Promise<void>
+  nodes: Target[]
+  /** Restarts a node on its ports, and waits until it has caught up. This changes `pids`, and `pid` for node 0. */
+  restart: (at: number, signal: NodeJS.Signals) => Promise<void>
+  /** Makes the first node the leader again. */
+  restoreLeader: () => Promise<void>
 }
 
 /** Starts three nodes. The first node is the leader and gets all requests. */
@@ -90,15 +92,19 @@ export async function startChangewellCluster (
   }
   const { leader: id } = await view<{ leader: string }>()
   const server = await createBenchServer(nodes, 'Changewell', tls)
-  async function restartLeader (): Promise<void> {
-    await nodes[0]!.stop()
-    nodes[0] = await start(1, { CHANGEWELL_PORT: String(port), CHANGEWELL_PEER_PORT: peerAddress.split(':').at(-1)! })
-    server.pid = server.pids[0] = nodes[0].pid
+  async function restart (at: number, signal: NodeJS.Signals): Promise<void> {
+    const { port, stop } = nodes[at]!
+    const { members } = await view<{ members: Array<{ apiAddress: string, peerAddress: string }> }>()
+    const peerPort = members.find(({ apiAddress }) => apiAddress.endsWith(`:${port}`))!.peerAddress.split(':').at(-1)!
+    await stop(signal)
+    nodes[at] = await start(at + 1, { CHANGEWELL_PORT: String(port), CHANGEWELL_PEER_PORT: peerPort })
+    server.pids[at] = nodes[at].pid
+    server.pid = nodes[0]!.pid
     // A read waits until the node knows the leader and has caught up.
-    await sendRequest(server, 'GET', '/tenants')
-    await sendRequest(server, 'PUT', '/cluster/leader', { id })
+    await sendRequest({ port, ...tls }, 'GET', '/tenants')
   }
-  return Object.assign(server, { follower: { ...tls, port: nodes[1]!.port }, restartLeader })
+  const restoreLeader = async (): Promise<void> => { await sendRequest(server, 'PUT', '/cluster/leader', { id }) }
+  return Object.assign(server, { nodes: nodes.map(({ port }) => ({ ...tls, port })), restart, restoreLeader })
 }
 
 const nodesInCluster = 3

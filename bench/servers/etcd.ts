@@ -1,3 +1,4 @@
+import type { ChildProcess } from 'node:child_process'
 import { constants } from 'node:fs'
 import { access } from 'node:fs/promises'
 import { endChild, freePort, startChild, waitForLine } from '../children.ts'
@@ -5,6 +6,11 @@ import type { Target } from '../load-generator/connect.ts'
 import { requestBytes } from '../load-generator/request.ts'
 import { sendRequest, type BenchServer } from './bench-server.ts'
 import type { Certificates } from './certificates.ts'
+
+export interface EtcdServer extends BenchServer {
+  /** Kills the member that gets the requests, and starts it again. This changes `pid`. */
+  crash: () => Promise<void>
+}
 
 /** Path in Debian's package etcd-server. */
 const installed = '/usr/bin/etcd'
@@ -15,7 +21,7 @@ const installed = '/usr/bin/etcd'
  */
 export async function startEtcd (
   dataDir: string, program = installed, mutualTls?: Certificates
-): Promise<BenchServer | null> {
+): Promise<EtcdServer | null> {
   const tls = mutualTls === undefined ? {} : { certificates: mutualTls }
   return await startEtcdMembers({ folder: dataDir, count: 1, program, ...tls })
 }
@@ -35,7 +41,7 @@ interface MemberOptions {
 
 async function startEtcdMembers (
   { folder, count, program, certificates }: MemberOptions
-): Promise<BenchServer | null> {
+): Promise<EtcdServer | null> {
   try {
     await access(program, constants.X_OK)
   } catch {
@@ -50,7 +56,7 @@ async function startEtcdMembers (
     })
   }
   const initial = members.map(({ name, peer }) => `${name}=${peer}`).join(',')
-  const started = await Promise.all(members.map(async ({ name, port, client, peer }) => {
+  const start = async ({ name, port, client, peer }: typeof members[number]): Promise<Target & { child: ChildProcess }> => {
     const child = startChild(program, [
       '--name', name, '--data-dir', `${folder}-${name}`,
       '--listen-client-urls', client, '--advertise-client-urls', client,
@@ -61,9 +67,11 @@ async function startEtcdMembers (
     ])
     await waitForLine(child, /ready to serve client requests|serving (insecure )?client requests/)
     return { child, port, ...(certificates === undefined ? {} : { ca: certificates.ca }) }
-  }))
-  const { child, ...target } = await leaderOf(started)
-  return {
+  }
+  const started = await Promise.all(members.map(start))
+  const leader = await leaderOf(started)
+  const { child, ...target } = leader
+  const server: EtcdServer = {
     name: 'etcd',
     pid: child.pid!,
     pids: [child, ...started.map((member) => member.child).filter((other) => other !== child)].map(({ pid }) => pid!),
@@ -71,7 +79,13 @@ async function startEtcdMembers (
     stop: async () => { await Promise.all(started.map((member) => endChild(member.child))) },
     put: (key, value) => post('/v3/kv/put', { key: base64(key), value: base64(value) }),
     get: (key) => post('/v3/kv/range', { key: base64(key) }),
+    async crash () {
+      await endChild(leader.child, 'SIGKILL')
+      leader.child = (await start(members[started.indexOf(leader)]!)).child
+      server.pid = server.pids[0] = leader.child.pid!
+    },
   }
+  return server
 }
 
 function tlsArguments ({ caFile, server, peer }: Certificates): string[] {

@@ -25,8 +25,7 @@ export function consumers (options: SuiteOptions): Promise<void> {
   return withDataFolder(async (folder) => {
     const startReplicas = buildFleet(folder)
     const gap = `${1000 / replicasPerSecond}ms`
-    const env = { CHANGEWELL_STREAMS_MAX: '20000' }
-    const node = await startChangewell({ dist: options.dist, dataDir: join(folder, 'node'), env })
+    const node = await startChangewell({ dist: options.dist, dataDir: join(folder, 'node') })
     const url = `http://127.0.0.1:${node.port}`
     const empty = await percentOfCore(node, 5)
     await startReplicas({ url, count: count - 1, gap })

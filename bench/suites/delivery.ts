@@ -35,8 +35,7 @@ export async function delivery (options: SuiteOptions): Promise<void> {
   const programs = buildPrograms()
   await withDataFolder(async (folder) => {
     const mutualTls = await makeCertificates(dist, join(folder, 'certs'))
-    const env = { CHANGEWELL_STREAMS_MAX: '20000' }
-    const changewell = await startChangewell({ dist, dataDir: join(folder, 'node'), mutualTls, env })
+    const changewell = await startChangewell({ dist, dataDir: join(folder, 'node'), mutualTls })
     await sendRequest(changewell, 'POST', '/tenants', { name: 'bench/production' })
     await sendRequest(changewell, 'PUT', '/tenants/bench/collections/values/sharing')
     const etcd = (await startEtcd(join(folder, 'etcd'), programs.etcd, mutualTls))!

@@ -1,12 +1,11 @@
 import { once } from 'node:events'
-import { readFile } from 'node:fs/promises'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../load-generator/client.ts'
 import { connect } from '../load-generator/connect.ts'
 import { requestBytes } from '../load-generator/request.ts'
-import { cpuSeconds } from '../measure/cpu-time.ts'
+import { cpuSeconds, residentMiB } from '../measure/cpu-time.ts'
 import { describeMachine } from '../measure/machine.ts'
 import { renderTable } from '../report/markdown.ts'
 import { shown } from '../report/numbers.ts'
@@ -134,7 +133,7 @@ async function measureStreams (cluster: Cluster, streamsPerNode: number): Promis
   const sockets: Socket[] = []
   const count = streamsPerNode * servers.length
   let [missing, onDelivered] = [0, (): void => {}]
-  const memoryBefore = await residentKibibytes(servers.at(-1)!.pid)
+  const memoryBefore = await residentMiB(servers.at(-1)!.pid)
   const opening = await costsOf(cluster, async () => {
     while (sockets.length < count) {
       const socket = await connect({ port: servers[sockets.length % servers.length]!.port, ca })
@@ -145,7 +144,7 @@ async function measureStreams (cluster: Cluster, streamsPerNode: number): Promis
     }
     return count
   })
-  const memory = (await residentKibibytes(servers.at(-1)!.pid) - memoryBefore) / streamsPerNode
+  const memory = (await residentMiB(servers.at(-1)!.pid) - memoryBefore) * 1024 / streamsPerNode
   const writer = (await connect(leader)).resume()
   const write = async (changes = 20): Promise<number> => {
     for (let left = changes; left > 0; left--) {
@@ -164,9 +163,4 @@ async function measureStreams (cluster: Cluster, streamsPerNode: number): Promis
     'change, µs of the serving node for each stream': change.servers / count,
     ...replicas.length > 0 && { 'change for all streams, µs of the leader': change.leader },
   }
-}
-
-async function residentKibibytes (pid: number): Promise<number> {
-  const status = await readFile(`/proc/${pid}/status`, 'utf8').catch(() => '')
-  return Number(/^VmRSS:\s*(\d+)/m.exec(status)?.[1])
 }

@@ -1,10 +1,10 @@
 import { once } from 'node:events'
-import { readFile } from 'node:fs/promises'
 import { request, type IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import { text as textOf } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { runProgram } from '../children.ts'
+import { residentMiB } from '../measure/cpu-time.ts'
 import { describeMachine } from '../measure/machine.ts'
 import { renderMarkdown, renderTable } from '../report/markdown.ts'
 import { shown } from '../report/numbers.ts'
@@ -63,7 +63,7 @@ function grow (options: SuiteOptions, growth: Growth): Promise<void> {
       const loadRate = (wanted - batches) * keysPerTenant / await secondsOf(() => load(node, batches, wanted, growth))
       batches = wanted
       const tenants = Math.min(batches, growth.tenantsMax)
-      const loadedMiB = await memoryMiB(node)
+      const loadedMiB = await residentMiB(node.pid)
       await node.stop()
       const startSeconds = await secondsOf(async () => {
         node = await startBuiltNode({ dist, dataDir })
@@ -79,7 +79,7 @@ function grow (options: SuiteOptions, growth: Growth): Promise<void> {
         'loading, changes/s': loadRate,
         'memory after loading, MiB': loadedMiB,
         'start, s': startSeconds,
-        'memory after the start, MiB': await memoryMiB(node),
+        'memory after the start, MiB': await residentMiB(node.pid),
         'disk, MiB': parseInt(await runProgram(['du', '-sm', dataDir])),
         'reader of old changes, changes/s': sample / await secondsOf(() => readFeed(node, firstRevision - 1, sample)),
         'feed of one tenant, ms': await secondsOf(async () => {
@@ -161,10 +161,6 @@ async function call ({ port }: NodeProcess, path: string, method = 'GET', body: 
   const text = await textOf(response)
   if (response.statusCode! >= 300) throw new Error(`${method} ${path} failed with status ${response.statusCode}: ${text}`)
   return text
-}
-
-async function memoryMiB ({ pid }: NodeProcess): Promise<number> {
-  return Number(/^VmRSS:\s*(\d+)/m.exec(await readFile(`/proc/${pid}/status`, 'utf8'))![1]) / 1024
 }
 
 async function secondsOf (work: () => Promise<void>): Promise<number> {

@@ -7,25 +7,28 @@ import (
 	"fmt"
 	"log"
 	"log/slog"
+	"strings"
 	"time"
 
 	"changewell"
 )
 
 func main() {
-	url := flag.String("url", "", "URL of a node")
+	url := flag.String("url", "", "URLs of nodes, separated by commas")
+	watch := flag.Bool("watch", false, "print the delays for each line of the standard input")
 	count := flag.Int("count", 1, "number of replicas")
 	gap := flag.Duration("gap", time.Millisecond, "time between the starts of two replicas")
 	atOnce := flag.Int("at-once", 32, "number of replicas that open at the same time")
 	certs := flag.String("certs", "", "folder with ca.pem, client.pem and client.key")
 	flag.Parse()
 
+	var seen delays
 	start := time.Now()
 	opening := make(chan struct{}, *atOnce)
 	for at := range *count {
 		time.Sleep(time.Until(start.Add(time.Duration(at) * *gap)))
 		opening <- struct{}{}
-		options := changewell.Options{URLs: []string{*url}, Tenant: "bench", Inherit: true}
+		options := changewell.Options{URLs: strings.Split(*url, ","), Tenant: "bench", Inherit: true}
 		options.Consumer.Name = fmt.Sprintf("service-%d", at%100)
 		// Among thousands of replicas in one process, two can draw the same random name.
 		options.Consumer.Instance = fmt.Sprintf("replica-%08d", at)
@@ -34,10 +37,14 @@ func main() {
 			options.CAFile, options.CertFile, options.KeyFile = *certs+"/ca.pem", *certs+"/client.pem", *certs+"/client.key"
 		}
 		go func() {
-			if _, err := changewell.Open(context.Background(), options); err != nil {
+			replica, err := changewell.Open(context.Background(), options)
+			if err != nil {
 				log.Fatal(err)
 			}
 			<-opening
+			if *watch {
+				seen.watch(replica)
+			}
 		}()
 	}
 	// All places are free when the last replica is open.
@@ -45,5 +52,8 @@ func main() {
 		opening <- struct{}{}
 	}
 	fmt.Println("open")
+	if *watch {
+		seen.serve()
+	}
 	select {}
 }
