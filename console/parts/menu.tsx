@@ -22,7 +22,8 @@ export function Menu ({ caller, page }: { caller: Caller, page: string }) {
     more.current!.querySelector('summary')!.focus()
   }
   const current = page === 'rollouts' ? 'proposals' : page
-  const linksTo = (pages: Record<string, string>) => Object.entries(pages).map(([name, title]) => isOffered(name, caller) && (
+  const offered = (pages: Record<string, string>) => Object.entries(pages).filter(([name]) => isOffered(name, caller))
+  const linksTo = (pages: Record<string, string>) => offered(pages).map(([name, title]) => (
     <a key={name} href={link(name === '' ? [] : [name])} aria-current={name === current ? 'page' : undefined}>
       {title}{name === 'proposals' && <span class='wide'>&nbsp;and rollouts</span>}
     </a>

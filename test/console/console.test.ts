@@ -77,7 +77,7 @@ test('searches the documentation', { skip }, async (t) => {
   await page.getByText('More', { exact: true }).click()
   t.equal(await page.getByRole('link', { name: 'Command line' }).getAttribute('href'), 'changewell.mjs')
   await page.getByRole('link', { name: 'Documentation' }).click()
-  await page.getByRole('heading', { name: 'Documentation' }).waitFor()
+  await page.waitForURL(`${url}/docs/`)
   await page.keyboard.press('/')
   await page.keyboard.type('undo one write')
   await page.getByRole('link', { name: 'Undo one write' }).first().click()

@@ -204,7 +204,7 @@ test('environments', { skip: without('chromium') }, async (t) => {
 
   await t.test('describes sharing, schemas and promotions in the history and in a revert', async (t) => {
     await open('changes')
-    await page.getByRole('link', { name: /ann .*Set the schema for http/ }).click()
+    await page.getByRole('link', { name: 'Set the schema for http' }).click()
     await page.getByRole('heading', { name: 'Schema' }).waitFor()
     await page.goBack()
     await page.getByRole('link', { name: `nginx promoted from ${staging}` }).click()

@@ -46,7 +46,7 @@ test('a team that can read only its service', { skip: without('chromium') }, asy
     await page.getByText('1 of 3 in production').waitFor()
     await region('Instances').getByText('too short').waitFor()
     await region('Proposals and rollouts').getByText('Smaller pool').waitFor()
-    await region('Recent changes').getByRole('link', { name: /Answer faster.*TIMEOUT.*250 → 25/ }).waitFor()
+    await region('Recent changes').getByRole('listitem').filter({ hasText: 'Answer faster' }).getByRole('link', { name: /TIMEOUT.*250 → 25/ }).waitFor()
     await checkAccessibility(t, page, 'service')
   })
 
@@ -98,7 +98,7 @@ test('a team that can read only its service', { skip: without('chromium') }, asy
     await waitFor(async () => await statusOf(`changes/${until}`) === 410, 'the gap')
     const ann = await openPage(t, url, `changes?tenant=${production}`, { extraHTTPHeaders: bearer('ann') })
     await ann.getByText(`Tenants with a history limit lack changes up to revision ${until}.`).waitFor()
-    await ann.getByRole('link', { name: /EMERGENCY.*CACHE/ }).click()
+    await ann.getByRole('listitem').filter({ hasText: 'EMERGENCY' }).getByRole('link', { name: 'CACHE' }).click()
     await ann.getByRole('status').getByText('EMERGENCY: <b>database</b> overloaded').waitFor()
     await ann.getByRole('link', { name: 'Overview' }).click()
     await ann.getByRole('region', { name: 'Changed in your tenants' }).getByText('EMERGENCY').waitFor()

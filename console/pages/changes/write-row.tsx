@@ -47,23 +47,19 @@ function WriteRow ({ changes, isCut }: { changes: Change[], isCut: boolean }) {
   const { author, timestamp } = first
   const message = ordered.find((change) => change.message)?.message
   const rest = changes.length - count
-  const keyOf = ({ revision, tenant }: Change): string => `${revision} ${tenant}`
   return (
     <li>
       <a class='change' href={changeLink(caller, first)}>
-        <span class='write-head'>
-          <span>
-            <b>{message ?? countText(changes.length, 'change')}</b>{' '}
-            <span class='muted'>{authorText(author, first)}</span> <Bypass change={first} isBrief /><Approval change={first} />
-          </span>
-          <span class='write-facts'>
-            <time dateTime={timestamp}>{timeText(timestamp)}</time> <span class='change-revision' title='Revision'>{changes[0]!.revision}</span>
-          </span>
+        <span>
+          <b>{message ?? countText(changes.length, 'change')}</b>{' '}
+          <span class='muted'>{authorText(author, first)}</span> <Bypass change={first} isBrief /><Approval change={first} />
         </span>
-        {ordered.slice(0, firstCount).map((change) => <ChangeLine key={keyOf(change)} change={change} />)}
+        <span class='write-facts'>
+          <time dateTime={timestamp}>{timeText(timestamp)}</time> <span class='change-revision' title='Revision'>{changes[0]!.revision}</span>
+        </span>
       </a>
-      {ordered.slice(firstCount, count).map((change) => (
-        <a key={keyOf(change)} class='further' href={changeLink(caller, change)}><ChangeLine change={change} /></a>
+      {ordered.slice(0, count).map((change) => (
+        <a key={`${change.revision} ${change.tenant}`} href={changeLink(caller, change)}><ChangeLine change={change} /></a>
       ))}
       {rest > 0 && (
         <button class='quiet' onClick={() => setCount(count + moreCount)}>and {isCut && 'at least '}{countText(rest, 'more change')}</button>
