@@ -5,12 +5,12 @@ import t, { type Test } from 'tap'
 import { encodeCollectionUpdate } from '../../model/collection-update.ts'
 import type { Command, Operation } from '../../model/types.ts'
 import { ListCache } from '../../plugins/api/keys/lists/list-cache.ts'
-import { etagOfPage, renderPage, type ListPage } from '../../plugins/api/keys/lists/list-page.ts'
+import { etagOfPage, listPageOf, renderPage, type ListPage } from '../../plugins/api/keys/lists/list-page.ts'
 import { renderKey, type ShownValue } from '../../plugins/api/keys/render.ts'
 import { Database } from '../../storage/database/database.ts'
 import { openRocksStore } from '../../storage/engine/rocksdb.ts'
 import { effectiveValues } from '../../storage/read/inheritance.ts'
-import type { KeysQuery } from '../../storage/read/values.ts'
+import { readKeys, type KeysQuery } from '../../storage/read/values.ts'
 import { sourcesOf, type Source } from '../../storage/rows/sources.ts'
 import { createImage, installImage } from '../../storage/snapshots/image.ts'
 import { bearer, files } from '../auth/files.ts'
@@ -136,6 +136,21 @@ for (const seed of seeds(2)) {
     t.ok(cache.counts.hit > 100, 'compared pages from memory')
   })
 }
+
+t.test('ends a page at the same limit as the store', async (t) => {
+  const database = await open(t, ['a'])
+  await apply(database, writeOf(...['a', 'b', 'c', 'd'].map((key) => put('a', key, 100))))
+  const cache = new ListCache(database, 1e6)
+  const sources = sourcesIn(database, 'a')
+  await waitFor(() => list(cache, sources) !== null, 'the load')
+  const { tenant, id } = sources[0]!.collection
+  // Each row has 20 bytes.
+  for (const limits of [{ bytesMax: 1 }, { bytesMax: 40 }, { bytesMax: 41 }, { bytesMax: 80 }, { scanMax: 3 }]) {
+    const query = { ...all, ...limits }
+    const expected = listPageOf(await readKeys(database.store, tenant, id, query))
+    t.strictSame(list(cache, sources, query), expected, JSON.stringify(limits))
+  }
+})
 
 t.test('keeps the writes that overlap the load of a collection', async (t) => {
   const database = await open(t, ['a'])

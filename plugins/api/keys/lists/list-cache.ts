@@ -71,9 +71,10 @@ export class ListCache {
   page (sources: readonly Source[], query: KeysQuery, inherits: boolean): ListPage | null {
     if (this.#database.isIncomplete) return null
     const lists = sources.map((source) => this.#keysOf(source))
-    const page = lists.every((keys) => keys !== null) ? merge(lists, query, inherits ? sources : null) : null
-    this.counts[page === null ? 'miss' : 'hit']++
-    return page
+    const isComplete = lists.every((keys) => keys !== null)
+    this.counts[isComplete ? 'hit' : 'miss']++
+    if (!isComplete) return null
+    return inherits ? mergedPage(lists, query, sources) : ownPage(lists[0]!, query)
   }
 
   /** Call this method after the store has supplied a page with `count` keys. */
@@ -160,17 +161,35 @@ function firstFrom (keys: readonly ListedKey[], name: string): number {
   return low
 }
 
-/**
- * Returns the page that the store would return without deleted keys.
- *
- * @param sources the source of each list, or null for the tenant's own keys
- */
-function merge (lists: ListedKey[][], query: KeysQuery, sources: readonly Source[] | null): ListPage {
+/** Returns the first name that a query selects, and a name after the last one. */
+function boundsOf (query: KeysQuery): { from: string, before: string } {
   const prefix = binaryOf(query.prefix)
   const after = query.after === null ? '' : `${binaryOf(query.after)}\0`
-  const places = lists.map((keys) => firstFrom(keys, after > prefix ? after : prefix))
-  const ends = lists.map((keys) => firstFrom(keys, prefix + afterAllNames))
-  const limit = sources === null ? Math.min(query.limit, query.scanMax) : query.limit
+  return { from: after > prefix ? after : prefix, before: prefix + afterAllNames }
+}
+
+/** Returns the page of one collection that the store would return without deleted keys. */
+function ownPage (keys: ListedKey[], query: KeysQuery): ListPage {
+  const { from, before } = boundsOf(query)
+  const [start, end] = [firstFrom(keys, from), firstFrom(keys, before)]
+  const endMax = Math.min(end, start + Math.min(query.limit, query.scanMax))
+  let at = start
+  for (let bytes = 0; at < endMax && bytes < query.bytesMax; at++) {
+    bytes += keys[at]!.dataBytes + keys[at]!.previousLength + headerBytes
+  }
+  return { keys: keys.slice(start, at), origins: [], next: at < end ? textOf(keys[at - 1]!.name) : null }
+}
+
+/**
+ * Returns the page with inherited keys that the store would return.
+ *
+ * @param sources the source of each list
+ */
+function mergedPage (lists: ListedKey[][], query: KeysQuery, sources: readonly Source[]): ListPage {
+  const { from, before } = boundsOf(query)
+  const places = lists.map((keys) => firstFrom(keys, from))
+  const ends = lists.map((keys) => firstFrom(keys, before))
+  const { limit } = query
   const page: ListPage = { keys: [], origins: [], next: null }
   function headOf (keys: ListedKey[], at: number): ListedKey | null {
     return places[at]! < ends[at]! ? keys[places[at]!]! : null
@@ -191,12 +210,10 @@ function merge (lists: ListedKey[][], query: KeysQuery, sources: readonly Source
     if (nearest === null) return page
     if (page.keys.length === limit || bytes >= query.bytesMax) return { ...page, next: textOf(page.keys.at(-1)!.name) }
     page.keys.push(nearest.value)
-    bytes += nearest.value.dataBytes + nearest.value.previousLength + (sources === null ? headerBytes : 0)
-    if (sources !== null) {
-      const overridden = nearestValue(lists, keyIn, nearest.at + 1)
-      const overrides = overridden === null ? undefined : sources[overridden.at]!.tenant.name
-      page.origins.push(originText({ from: sources[nearest.at]!.tenant.name, overrides }))
-    }
+    bytes += nearest.value.dataBytes + nearest.value.previousLength
+    const overridden = nearestValue(lists, keyIn, nearest.at + 1)
+    const overrides = overridden === null ? undefined : sources[overridden.at]!.tenant.name
+    page.origins.push(originText({ from: sources[nearest.at]!.tenant.name, overrides }))
     for (let at = nearest.at; at < lists.length; at++) if (keyIn(lists[at]!, at) !== null) places[at]!++
   }
 }
