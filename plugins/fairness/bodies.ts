@@ -124,5 +124,10 @@ function countChunks (payload: Readable, memory: BodyMemory): void {
 function countValues (body: unknown): number {
   const isOpaque = typeof body !== 'object' || body === null || body instanceof RawJson ||
     Buffer.isBuffer(body) || body instanceof Readable
-  return isOpaque ? 1 : Object.values(body).reduce<number>((count, value) => count + countValues(value), 1)
+  let count = 1
+  if (isOpaque) return count
+  // `Object.values` would allocate an array for each change of a batch.
+  if (Array.isArray(body)) for (const item of body) count += countValues(item)
+  else for (const name in body) count += countValues(body[name as keyof typeof body])
+  return count
 }
