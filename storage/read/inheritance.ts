@@ -21,13 +21,21 @@ export interface EffectiveValue extends StoredValue {
   overrides: string | undefined
 }
 
+/** Returns the value of one source, null if it lacks the key, or undefined if the cache lacks the row. */
+export function peekValue (
+  cache: RowCache, { tenant, collection }: Source, key: string
+): StoredValue | null | undefined {
+  const row = cache.peek({ tenant: tenant.id, collection: collection.id, key })
+  if (row === undefined) return undefined
+  return row !== null && isLive(row) ? decodeValue(key, row) : null
+}
+
 /** Returns the effective value, null if no source has the key, or undefined if the cache lacks a row. */
 export function peekEffectiveValue (
   cache: RowCache, sources: readonly Source[], key: string
 ): EffectiveValue | null | undefined {
-  const rows = sources.map((source) => cache.peek({ tenant: source.tenant.id, collection: source.collection.id, key }))
-  if (rows.includes(undefined)) return undefined
-  return effective(rows.map((row) => row && isLive(row) ? decodeValue(key, row) : null), namesOf(sources))
+  const values = sources.map((source) => peekValue(cache, source, key))
+  return values.every((value) => value !== undefined) ? effective(values, namesOf(sources)) : undefined
 }
 
 /**

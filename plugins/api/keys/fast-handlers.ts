@@ -2,7 +2,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Static } from 'typebox'
 import { RawJson, writtenText } from '../../../model/json/raw-json.ts'
 import type { Compare, WriteDraft } from '../../../model/types.ts'
-import { peekEffectiveValue } from '../../../storage/read/inheritance.ts'
+import { peekEffectiveValue, peekValue } from '../../../storage/read/inheritance.ts'
 import type { FastHandler, FastRequest, FastResponse } from '../../http/fast-path/connection.ts'
 import type { CheckedRequest } from '../../http/fast-path/index.ts'
 import { parseIfSmall } from '../../http/json/large-body.ts'
@@ -10,7 +10,7 @@ import { envelopeLimits } from '../../http/json/limits.ts'
 import { compareOf } from './conditions.ts'
 import { findSources } from './find.ts'
 import type { readQuery } from './key-route.ts'
-import { etagOf, etagOfKey, keyHead, type ShownValue } from './render.ts'
+import { etagOf, etagOfKey, keyHead } from './render.ts'
 
 type KeyRequest = CheckedRequest & Omit<FastRequest, 'path'> & Pick<FastifyRequest, 'headers'> & { params: Omit<Compare, 'revision'> }
 type Respond = (request: KeyRequest) => ReturnType<FastHandler['handle']>
@@ -31,9 +31,9 @@ export function fastReads (app: FastifyInstance, template: FastifyRequest): Fast
   function read (request: KeyRequest, hasWaited = true): FastResponse | null {
     const { sources } = findSources(app, request, inherits, hasWaited)
     const { cache, revision, isIncomplete } = database
-    const found: ShownValue | null = peekEffectiveValue(cache, sources, request.params.key) ?? null
-    if (isIncomplete || found === null || found.data.length > valueBytesMax) return null
-    if (!inherits) found.from = undefined
+    const { key } = request.params
+    const found = inherits ? peekEffectiveValue(cache, sources, key) : peekValue(cache, sources[0]!, key)
+    if (isIncomplete || found == null || found.data.length > valueBytesMax) return null
     const text = `${keyHead(found)},"data":${found.data.toString()}}`
     return { status: 200, text, etag: etagOfKey(found), cacheControl: 'no-cache', revision, headers }
   }
