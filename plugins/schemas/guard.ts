@@ -189,7 +189,11 @@ export class SchemaGuard {
   /** Returns the values that a schema binds or that a barrier holds back. */
   #valuesOf ({ draft }: GuardedWrite): readonly BoundValue[] | Problem {
     const isWanted = this.#barriers.size === 0 ? undefined : this.#hasBarrier
-    return resultOrProblem(() => boundValuesOf(this.#options.database.catalog, draft, isWanted))
+    try {
+      return boundValuesOf(this.#options.database.catalog, draft, isWanted)
+    } catch (error) {
+      return asProblem(error)
+    }
   }
 
   readonly #isStillUnbound = (write: GuardedWrite): boolean => {
@@ -220,7 +224,11 @@ export class SchemaGuard {
   }
 
   #newSchemasOf ({ draft }: GuardedWrite): NewSchema[] | Problem {
-    return resultOrProblem(() => newSchemasOf(this.#options.database.catalog, draft.then))
+    try {
+      return newSchemasOf(this.#options.database.catalog, draft.then)
+    } catch (error) {
+      return asProblem(error)
+    }
   }
 
   #assertExistingValues (
@@ -234,11 +242,8 @@ export class SchemaGuard {
   }
 }
 
-function resultOrProblem<Result> (compute: () => Result): Result | Problem {
-  try {
-    return compute()
-  } catch (error) {
-    if (error instanceof Problem) return error
-    throw error
-  }
+/** Throws other errors again. */
+function asProblem (error: unknown): Problem {
+  if (error instanceof Problem) return error
+  throw error
 }

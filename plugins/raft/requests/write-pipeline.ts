@@ -133,8 +133,8 @@ export class GatedWrite {
    * again at the first gate.
    */
   pass (release?: () => void, isStillValid?: (write: GatedWrite) => boolean): void {
-    if (release !== undefined) this.#releases = withItem(this.#releases, release)
-    if (isStillValid !== undefined) this.#checks = withItem(this.#checks, isStillValid)
+    if (release !== undefined) this.#releases.push(release)
+    if (isStillValid !== undefined) this.#checks.push(isStillValid)
     this.#gate++
     this.#enter()
   }
@@ -147,18 +147,22 @@ export class GatedWrite {
 
   #enter (): void {
     if (!this.isWanted()) return this.refuse(null)
-    const { timer, waitFor, onResult } = this.#request
     const gate = this.#gates[this.#gate]
-    if (gate !== undefined) {
-      const phase = timedPhases[gate.phase]
-      if (phase !== timer.phase) timer.enter(phase)
-      return gate.admit(this)
-    }
+    if (gate === undefined) return this.#propose()
+    const { timer } = this.#request
+    const phase = timedPhases[gate.phase]
+    if (phase !== timer.phase) timer.enter(phase)
+    gate.admit(this)
+  }
+
+  /** Separate from `#enter`, because V8 would allocate the variables of these closures for each gate. */
+  #propose (): void {
     if (!this.#checks.every((isStillValid) => isStillValid(this))) {
       this.#release()
       this.#checks = []
       return this.start()
     }
+    const { timer, waitFor, onResult } = this.#request
     const group = this.#proposed.add()
     this.#runtime.propose(this.draft, waitFor, timer, (result) => {
       if (result.result !== 'appended') {
@@ -173,9 +177,4 @@ export class GatedWrite {
     for (const release of this.#releases) release()
     this.#releases = []
   }
-}
-
-/** `push` would reserve room for 17 items, but most lists of a write have one. */
-function withItem<Item> (list: Item[], item: Item): Item[] {
-  return list.length === 0 ? [item] : [...list, item]
 }
