@@ -51,6 +51,10 @@ export function partsOf (trialId: string | undefined): string[] {
   return trialId?.split(',') ?? []
 }
 
+export function sharePart (trialId: string | undefined, otherId: string | undefined): boolean {
+  return partsOf(trialId).some((part) => partsOf(otherId).includes(part))
+}
+
 /** Returns the ids of the rollouts in the trial of a process. */
 export function rolloutsIn (trialId: string | undefined): number[] {
   return partsOf(trialId).map((part) => parseInt(part))

@@ -1,4 +1,5 @@
 import { Slices } from '../../lib/pacing/slices.ts'
+import { sharePart } from '../../model/trial.ts'
 import type { End } from '../../model/verdict/types.ts'
 import type { Progress } from './recorder.ts'
 import { missedReportsMax, type Report } from './reports.ts'
@@ -79,7 +80,7 @@ export class Attendance {
     for (const [key, sightings] of this.#select(includes)) {
       if (slices.isOver) await slices.next()
       const presence = this.#presenceOf(key, sightings) ?? (withOpening ? this.#openingOf(key, sightings) : null)
-      if (presence !== null) found.push(withTrial(presence, sightings))
+      if (presence !== null) found.push(withTrial(presence, sightings, this.#responding))
     }
     return withoutEarlierTokens(found)
   }
@@ -184,19 +185,25 @@ function endAt (how: End['how'], at: number): End {
   return { how, at, quietSince: at, awaitedUntil: at }
 }
 
-function withTrial (presence: Presence, sightings: Sightings): Presence {
-  let last: Sighting | undefined
-  let trialAt = Infinity
-  // The end of an earlier stream can be noticed after the start of the next one.
-  const orderOf = ({ stream, streamAt }: Sighting): number => streamAt + (stream === 'open' ? graceMs : 0)
-  for (const each of sightings.values()) {
-    if (each.pick !== undefined && (last === undefined || orderOf(each) > orderOf(last))) last = each
-    trialAt = Math.min(trialAt, each.trialAt ?? Infinity)
-  }
+function withTrial (presence: Presence, sightings: Sightings, responding: ReadonlySet<Roster>): Presence {
+  const last = lastStreamOf(sightings, responding)
   presence.pick = last?.pick
   presence.sentTrial = last?.trial
-  presence.trialAt = last?.trial === undefined ? undefined : trialAt
-  return presence
+  if (last?.trial === undefined) return Object.assign(presence, { trialAt: undefined })
+  // A node that the process has left keeps the trial of that time.
+  const same = [...sightings.values()].filter(({ trial }) => sharePart(trial, last.trial))
+  return Object.assign(presence, { trialAt: Math.min(...same.map(({ trialAt }) => trialAt!)) })
+}
+
+/** Returns the sighting of the stream that brings the trials. A refused or abandoned move is newer than this stream. */
+function lastStreamOf (sightings: Sightings, responding: ReadonlySet<Roster>): Sighting | undefined {
+  // The end of an earlier stream can be noticed after the start of the next one.
+  const orderOf = ([{ heardAt }, { stream, streamAt }]: [Roster, Sighting]): number => (
+    stream === 'open' ? Math.max(streamAt + graceMs, heardAt) : stream === undefined ? 0 : streamAt)
+  const all = [...sightings].filter(([, { pick }]) => pick !== undefined)
+  const open = all.filter(([roster, { stream }]) => stream === 'open' && responding.has(roster))
+  if (open.length > 0) return open.sort((a, b) => b[1].streamAt - a[1].streamAt)[0]![1]
+  return all.sort((a, b) => orderOf(b) - orderOf(a))[0]?.[1]
 }
 
 /** A process that moves to another node keeps the start of its rejection. */

@@ -1,3 +1,4 @@
+import { sharePart } from '../../model/trial.ts'
 import { Tally } from '../../storage/rows/tally.ts'
 import { missedReportsMax, placesOf, withFirstRejected, type Report } from './reports.ts'
 import type { Rosters } from './rosters.ts'
@@ -88,7 +89,7 @@ export class Recorder {
   setTrial (key: string, trial: string | undefined): void {
     const sighting = this.#rosters.sighting(this.roster, key)
     if (sighting === undefined || sighting.trial === trial) return
-    sighting.trialAt = trial === undefined ? undefined : sighting.trialAt ?? this.#now()
+    if (!sharePart(trial, sighting.trial)) sighting.trialAt = trial === undefined ? undefined : this.#now()
     sighting.trial = trial
     this.#publish(sighting)
   }

@@ -166,3 +166,39 @@ test('has no complete list that lacks a process which returns during the census'
   matches(t, await inquiries.list({ tenant: 0 }), { consumers: [], restarted: ['b'], incompleteSeconds: 1 })
   matches(t, await inquiries.list({ tenant: 0 }), { consumers: [{ name: 'web' }], restarted: [], incompleteSeconds: 0 })
 })
+
+test('knows the trial of a process after moves between nodes', async (t) => {
+  const { clock, now, rosters, recorder: a, report } = setUp()
+  const b = new Recorder(rosters, { id: 'second', node: 'b', bornAt: now(), lacksPast: false }, now)
+  const announced = { name: 'web', instance: '', streamKey: 'web', tenants: [1], revision: 0, inherit: false, intervalSeconds: 1 }
+  function open (node: Recorder, trial: string): (isCut: boolean) => void {
+    clock.now += 60_000
+    node.announce(announced, 'fleet', 'pick')
+    const end = node.openStream('web', [1], 'fleet')
+    node.setTrial('web', trial)
+    return end
+  }
+  async function seen (): Promise<unknown> {
+    const [presence] = await new Attendance(rosters, new Set([a.roster, b.roster]), () => true, now()).list(() => true)
+    return [presence!.sentTrial, presence!.trialAt]
+  }
+  const endOnA = open(a, '1.5')
+  const triedAt = now()
+  report('web')
+  clock.now += 60_000
+  b.announce(announced, 'fleet', 'pick')
+  t.strictSame(await seen(), ['1.5', triedAt], 'after a refused move')
+  open(b, '1.5')(true)
+  a.setTrial('web', '1.5,2.7')
+  t.strictSame(await seen(), ['1.5,2.7', triedAt], 'after an abandoned move')
+  const endOnB = open(b, '1.5,2.7')
+  endOnA(true)
+  t.strictSame(await seen(), ['1.5,2.7', triedAt], 'after a move')
+  b.setTrial('web', undefined)
+  clock.now += 60_000
+  b.setTrial('web', '3.9')
+  t.strictSame(await seen(), ['3.9', now()], 'in a later rollout')
+  open(a, '4.11')
+  endOnB(true)
+  t.strictSame(await seen(), ['4.11', now()], 'after a return to the first node')
+})
