@@ -25,7 +25,8 @@ function simulate (counts: number[], targetOf: (from: number, attempt: number) =
   counts.forEach((count, at) => { for (let n = 0; n < count; n++) open(at) })
   for (let round = 0; round < rounds; round++) {
     for (const node of nodes) {
-      node.shedder.runRound([...node.streams], nodes.filter((each) => each !== node).map(({ streams }) => streams.size), false)
+      const peers = nodes.filter((each) => each !== node).map(({ streams }) => streams.size)
+      node.shedder.runRound([...node.streams], peers, false)
     }
   }
   return { spread: nodes.map(({ streams }) => streams.size), ...totals }
@@ -47,4 +48,14 @@ test('asks no reader if the nodes are about even', async (t) => {
 test('rarely asks readers that know only one node', async (t) => {
   t.strictSame(simulate([9000, 0, 0], (from) => from), { spread: [9000, 0, 0], attempts: rounds, moves: 0 })
   t.equal(simulate([4, 0, 0], (from) => from).attempts, 4 * Math.ceil(Math.log2(rounds)))
+})
+
+test('reaches the readers that can move behind older ones that stay', async (t) => {
+  const streams = Array.from({ length: 400 }, (_, at) => ({
+    canMove: true, hasEnded: false, askToMove () { this.hasEnded = at >= 200 },
+  }))
+  const shedder = new Shedder()
+  for (let round = 0; round < rounds; round++) shedder.runRound(streams.filter(({ hasEnded }) => !hasEnded), [0], true)
+  const moved = streams.filter(({ hasEnded }) => hasEnded).length
+  t.ok(moved >= 160, `${moved} of 200 have moved`)
 })

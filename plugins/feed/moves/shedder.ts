@@ -11,6 +11,9 @@ export const streamsMin = 4
 /** A round asks at most this many streams, or this part of all. */
 const roundMax = { streams: 30, part: 0.02 }
 
+/** Spreads the requests evenly over the streams. The oldest ones are often those that cannot leave. */
+const goldenStep = 0.618034
+
 /**
  * Returns true if a node with `own` streams should accept one from a node with `other` streams. The margin prevents
  * readers from moving back and forth, and makes a node refuse its own readers.
@@ -25,6 +28,8 @@ export class Shedder {
   readonly #stays = new WeakMap<Movable, { pause: number, nextRound: number }>()
   #asked: Movable[] = []
   #round = 0
+  /** The position of the last request in the list of streams, from 0 to 1. */
+  #place = 0
 
   /**
    * @param peers the numbers of streams on the other nodes that accept readers
@@ -40,10 +45,11 @@ export class Shedder {
       1 + 6 * moved
     )
     this.#asked = []
-    for (const stream of streams) {
-      if (this.#asked.length >= count) break
-      const { pause = 1, nextRound = 0 } = this.#stays.get(stream) ?? {}
-      if (!stream.canMove || round < nextRound) continue
+    const due = streams.filter((stream) => stream.canMove && round >= (this.#stays.get(stream)?.nextRound ?? 0))
+    while (this.#asked.length < count && due.length > 0) {
+      this.#place = (this.#place + goldenStep) % 1
+      const stream = due.splice(Math.floor(this.#place * due.length), 1)[0]!
+      const pause = this.#stays.get(stream)?.pause ?? 1
       this.#stays.set(stream, { pause: 2 * pause, nextRound: round + pause })
       this.#asked.push(stream)
       stream.askToMove(isOutOfService ? 'all' : String(streams.length))
