@@ -15,6 +15,7 @@ class Readiness {
   readonly #checks = new Map<string, ReadinessCheck>()
   readonly #warnings = new Map<string, ReadinessCheck>()
   #draining: string | null = null
+  #isStopping = false
 
   /** @throws Error if the name is taken */
   register (name: string, check: ReadinessCheck): void {
@@ -46,7 +47,7 @@ class Readiness {
 
   /** The reason for draining, or null. */
   get draining (): string | null {
-    return this.#draining
+    return this.#isStopping ? 'the node is shutting down' : this.#draining
   }
 
   /** Makes load balancers stop sending requests. The node serves the requests that still arrive. */
@@ -56,6 +57,11 @@ class Readiness {
 
   undrain (): void {
     this.#draining = null
+  }
+
+  /** Drains the node for good, so that `undrain` has no effect. */
+  stop (): void {
+    this.#isStopping = true
   }
 }
 
@@ -76,7 +82,7 @@ function failed (results: Record<string, string | null>): string[] {
 
 async function readiness (app: FastifyInstance): Promise<void> {
   app.decorate('readiness', new Readiness())
-  app.addHook('preClose', async () => app.readiness.drain('the node is shutting down'))
+  app.addHook('preClose', async () => app.readiness.stop())
 }
 
 export default fp(readiness, { name: 'readiness', fastify: '5.x' })

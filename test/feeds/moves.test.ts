@@ -9,7 +9,8 @@ function open (t: Test, { url }: ClusterNode, move?: string, since?: number): Pr
   return StreamReader.open(t, `${url}/changes?since=${since ?? 'now'}`, { framing: 'ndjson', move })
 }
 
-const many = <Item>(length: number, create: () => Promise<Item>): Promise<Item[]> => Promise.all(Array.from({ length }, create))
+const many = <Item>(length: number, create: () => Promise<Item>): Promise<Item[]> => (
+  Promise.all(Array.from({ length }, create)))
 const movesOf = ({ progress }: StreamReader): string[] => progress.flatMap(({ move }) => move ?? [])
 const refusalOf = (opening: Promise<unknown>): Promise<unknown> => opening.then(() => 'accepted', ({ problem }) => problem.code)
 const hasLogged = ({ lines }: ClusterNode['process']): boolean => lines.some((line) => line.includes('moving readers'))
@@ -44,6 +45,7 @@ test('moves readers between the nodes of a cluster', async (t) => {
     const stopped = first.kill('SIGTERM')
     await Promise.race(older.map(({ ended }) => ended))
     t.notOk(able.response.closed)
+    await first.call('PUT', '/health', { up: true })
     matches(t, await first.get('/readyz'), { status: 503, body: { code: 'DRAINING' } })
     t.equal(await refusalOf(open(t, first, 'able')), 'DRAINING')
     await waitFor(() => movesOf(able).includes('all'), 'a request')

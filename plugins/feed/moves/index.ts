@@ -62,7 +62,7 @@ async function moves (app: FastifyInstance): Promise<void> {
     async drain () {
       void stopRounds()
       app.connections.startTimeout()
-      readiness.drain('the node is shutting down')
+      readiness.stop()
       feed.refuseStreams()
       const readers = feed.streams + feed.waiters.size
       if (readers === 0 || !await hasPeers()) return
