@@ -78,7 +78,7 @@ const lastReportMs = 60_000
 /** Adds `--wait` and its options to a command that writes. */
 export function addWaitOptions (command: Command): Command {
   return command
-    .addOption(durationOption('--wait <duration>', 'Wait until all consumers have applied the write, such as 30s. Fails if one is late or rejects it.')
+    .addOption(durationOption('--wait <duration>', 'Wait until all consumers have applied the write, such as 30s. Fails if one is late or rejects it. Follows a rollout to its end first, however long that takes.')
       .conflicts('dryRun'))
     .addOption(new Option('--min-consumers <number>', 'With --wait, fail unless this many consumers have applied the write').argParser(parseCount))
     .addOption(durationOption('--bake <duration>', 'After --wait, watch the consumers for this time, such as 2m. Fails if one rejects the write, or if more than a quarter of a program crash or hang.'))
