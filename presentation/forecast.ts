@@ -53,13 +53,16 @@ function rowsOf ({ programs, programCount }: Forecast, stages: readonly StageReq
 
 function warningsOf ({ programs, untried, untriedCount, gaps }: Forecast): string[] {
   const warnings: string[] = []
-  if (!programs.some(({ stages }) => stages.some((number) => number > 0))) {
+  if (!programs.some(isInStage)) {
     warnings.push('No running program can try the change in a stage.')
   }
   const single = programs.filter(({ hasCanary }) => !hasCanary)
-  if (single.length > 0) {
-    warnings.push(`No canary for ${countText(single.length, 'program')} with only one instance: ${namesOf(single)}.`)
+  const warnOfSingle = (group: Forecast['programs'], effect: string): void => {
+    const subject = group.length === 1 ? '1 program' : `each of ${countText(group.length, 'program')}`
+    if (group.length > 0) warnings.push(`The only instance of ${subject} ${effect}: ${namesOf(group)}.`)
   }
+  warnOfSingle(single.filter(isInStage), 'tries the change, so a crash interrupts it')
+  warnOfSingle(single.filter((program) => !isInStage(program)), 'gets the change last, without a trial of its own')
   for (const [cause, reason] of Object.entries(untriedReasons)) {
     const groups = untried.filter((group) => group.cause === cause)
     if (groups.length === 0) continue
@@ -70,6 +73,10 @@ function warningsOf ({ programs, untried, untriedCount, gaps }: Forecast): strin
   }
   if (gaps.length > 0) warnings.push(`Consumers can be missing. ${gaps.join(' ')}`)
   return warnings
+}
+
+function isInStage ({ stages }: Forecast['programs'][number]): boolean {
+  return stages.some((number) => number > 0)
 }
 
 function instancesOf (groups: Array<{ instances: number }>): number {

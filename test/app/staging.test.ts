@@ -28,9 +28,14 @@ t.test('lists the programs, and those that have no canary or get no trial', asyn
     '  Program       Instances  5%  25%',
     '  web in acme   40         2   10',
     '  a\\nb in acme  1          0   0',
-    'Warning: No canary for 1 program with only one instance: a\\nb in acme.',
+    'Warning: The only instance of 1 program gets the change last, without a trial of its own: a\\nb in acme.',
     'Warning: Only the last write reaches 2 instances (no support for trials): old\\u001b[2J in acme.',
   ])
+})
+
+t.test('says that an only instance takes part in a stage', async (t) => {
+  t.strictSame(linesOf({ programs: [program('web', 1, [1, 1])] }).slice(4),
+    ['Warning: The only instance of 1 program tries the change, so a crash interrupts it: web in acme.'])
 })
 
 t.test('warns if no program can try the change', async (t) => {
@@ -42,7 +47,7 @@ t.test('sums up the smaller programs of a large fleet', async (t) => {
   t.strictSame(linesOf({ programs }).slice(9), [
     '  p6 in acme         4          1    1',
     '  293 more programs  872        193  193',
-    'Warning: No canary for 100 programs with only one instance: p200 in acme, p201 in acme, p202 in acme and 97 more.',
+    'Warning: The only instance of each of 100 programs gets the change last, without a trial of its own: p200 in acme, p201 in acme, p202 in acme and 97 more.',
   ])
   t.match(linesOf({ programs, programCount: 700 }).join('\n'), /at least 900 instances of 700 programs.*693 more programs +872\+/s)
 })
