@@ -108,8 +108,11 @@ export const errors: ErrorTable = {
     status: 403,
     title: 'Permission denied',
     detail: ({ identity, role, tenant, certificate, mayPropose, undo }) =>
-      `${unnamedCertificate(certificate)}${identity === null ? 'An anonymous caller' : `Identity ${quoted(identity)}`} does not have ` +
-      `${describeRole(role, tenant)}. ${undo !== undefined ? undoRefusalAdvice(undo, mayPropose === true) : roleAdvice(mayPropose === true)}`,
+      `${unnamedCertificate(certificate)}${identity === null ? 'An anonymous caller' : `Identity ${quoted(identity)}`} ` +
+      (undo !== undefined && role === 'read' && tenant === '*'
+        ? 'cannot undo this write, because it is in a tenant that this caller cannot read. '
+        : `does not have ${describeRole(role, tenant)}. `) +
+      (undo !== undefined ? undoRefusalAdvice(undo, mayPropose === true) : roleAdvice(mayPropose === true)),
     example: { identity: 'ann', role: 'write', tenant: 'acme' },
   },
   CREDENTIAL_EXPIRED: {

@@ -7,7 +7,7 @@ export function undoRefusalAdvice ({ newState, parts, ancestor }: UndoAdvice, ma
   const sentences = newState === undefined ? [] : [describeNewState(newState), 'It therefore needs a second person.']
   sentences.push(mayPropose
     ? 'Propose the undo: add --propose to the command, or the field propose to the request.'
-    : 'Ask a person who has the roles read and write, or read and propose, on all tenants of the write.')
+    : 'Ask a person who has the roles read and write, or read and propose, on the tenants that the write has changed.')
   if (ancestor !== undefined) {
     sentences.push(`The write has changed values that ${quoted(ancestor)} shares, so only a person with these roles on it can take them back.`,
       'Until then, override the values in your own tenant, with --emergency if it is protected or frozen.')

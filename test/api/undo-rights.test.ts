@@ -122,6 +122,7 @@ t.test('undoes a part of a write, and ends its proposal with the last part', asy
   const refusal = await run(team, 'undo', `${revision}`)
   matches(t, refusal, { code: 1, stdout: '' })
   t.notOk(refusal.stderr.includes(api))
+  t.match(refusal.stderr, 'because it is in a tenant that this caller cannot read. Ask a person who')
   const hint = /run: changewell (.*)\n$/.exec(refusal.stderr)![1]!
   t.equal(hint, `undo ${revision} --tenant ${web}`)
   matches(t, await run(team, ...hint.split(' ')), {
