@@ -7,7 +7,7 @@ export function commitName (id: string): string {
 /** Returns a text such as `commit 9fceb02d0a confirmed by CI on branch main`, or undefined without a commit. */
 export function commitText ({ commit, confirmedRef }: CommitFields): string | undefined {
   if (commit === undefined) return undefined
-  const evidence = confirmedRef === undefined ? 'only stated by the author' : `confirmed by CI ${refText(confirmedRef)}`
+  const evidence = confirmedRef === undefined ? 'not verified by CI' : `confirmed by CI ${refText(confirmedRef)}`
   return `${commitName(commit)} ${evidence}`
 }
 

@@ -44,7 +44,7 @@ t.test('history --since lists inherited changes, rollouts and emergencies', asyn
   const { code, stdout } = await command('team', 'history', checkout, '--since', '1h')
   t.equal(code, 0)
   t.match(stdout, new RegExp(`rollout ${ids.aborted} .* ann  aborted\n"Smaller pool"\nwas on trial: ${checkout}/env/POOL \\(from ${production}\\)\nThe trial has ended.*\n\n`))
-  t.match(stdout, / ann\n"Answer faster"\n~ \S+TIMEOUT\n {4}250 → 25\n {4}inherited from acme\n\n/)
+  t.match(stdout, / ann\n"Answer faster"\n~ \S+TIMEOUT\n {4}250 → 25\n {4}inherited from acme\nA person with write access to acme can undo this, and 3 more changes of the same write: changewell undo \d+\n\n/)
   t.match(stdout, / ann {2}EMERGENCY: <b>database<.b> overloaded\n/)
   t.match(stdout, new RegExp(`rollout ${ids.finished}, STAGES SKIPPED by ann\n`))
   t.notMatch(stdout, /hidden/)

@@ -100,5 +100,5 @@ test('prints the link of a commit below its row on a terminal', async (t) => {
   const commit = { id: 'a'.repeat(40), url: 'https://git.example.com/commit/a' }
   await node.post('/imports', { changes: [{ tenant: 'acme', collection: 'settings', key: 'c', data: 1 }], commit }, admin)
   const { stdout } = await onTerminal('history acme/settings c').ended
-  t.match(stdout, /\(commit a{10} only stated by the author\) +1\r\n {4}https:\/\/git.example.com\/commit\/a\r\n/)
+  t.match(stdout, /\(commit a{10} not verified by CI\) +1\r\n {4}https:\/\/git.example.com\/commit\/a\r\n/)
 })

@@ -38,7 +38,7 @@ test('shows the commit wherever it shows the author', { skip: without('chromium'
     await page.goto(`${url}/#/${path}`)
     const link = page.getByRole('link', { name: path === 'data/acme/env' ? 'commit 9fceb02d0a' : text, exact: true }).first()
     t.strictSame([await link.getAttribute('href'), await link.getAttribute('rel')], [commit.url, 'noopener noreferrer'], path)
-    if (path === 'data/acme/env') await page.getByTitle('commit 9fceb02d0a only stated by the author').waitFor()
+    if (path === 'data/acme/env') await page.getByTitle('commit 9fceb02d0a not verified by CI').waitFor()
     if (path === 'proposals/1') await checkAccessibility(t, page, path)
   }
   // A row is itself a link.

@@ -72,7 +72,7 @@ t.test('confirms a commit only if the token names it with a usable ref', async (
     ...[
       { ref: 'refs/heads/main', sha: 'a'.repeat(40) }, { ref: 'refs/heads/main', sha: undefined }, {}, { ref: ['main'] },
       { ref: 'refs/heads/a\nb' }, { ref: 'refs/heads/\u202eniam' }, { ref: 'é'.repeat(128) },
-    ].map((claims): [object, string, boolean] => [claims, 'only stated by the author', false]),
+    ].map((claims): [object, string, boolean] => [claims, 'not verified by CI', false]),
   ]
   for (const [claims, text, expected] of cases) {
     const change = await send(await jobWith(claims))
@@ -175,7 +175,7 @@ t.test('tells a confirmed commit, a pull request, a stated commit and a direct w
   t.strictSame(linesOf(text.stdout).map((line) => line.split('\t')[3]), [
     `${confirmedText} ${url}`,
     `NOT APPROVED (commit 9fceb02d0a confirmed by CI in pull request 7) ${url}`,
-    `NOT APPROVED (commit 9fceb02d0a only stated by the author) ${url}`,
+    `NOT APPROVED (commit 9fceb02d0a not verified by CI) ${url}`,
     'NOT APPROVED',
   ])
   t.strictSame([text.code, ...linesOf(text.stderr)], [
@@ -203,7 +203,7 @@ t.test('names the commit in the messages about a write and a proposal', async (t
   const [written, proposed] = linesOf(output.stdout).map((line) => JSON.parse(line))
   t.strictSame([written, proposed].map(commitOf), [confirmed, stated])
   t.match(written.summary, `by ci:config (${confirmedText})\n${url}\n`)
-  t.match(proposed.summary, `\ncommit 9fceb02d0a only stated by the author ${url}\n`)
+  t.match(proposed.summary, `\ncommit 9fceb02d0a not verified by CI ${url}\n`)
 })
 
 t.test('keeps a summary with a commit below 3,000 characters', async (t) => {

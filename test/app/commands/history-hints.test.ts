@@ -20,7 +20,7 @@ await write(
 await write(put(checkout, odd, 1))
 await write(put(checkout, odd, 2))
 await write(put(checkout, odd, 3))
-await write(put('acme', 'SHARED', 1))
+const inherited = await write(put('acme', 'SHARED', 1))
 await post('/changes', { changes: [put(checkout, 'BOTH', 1), { tenant: 'acme', data: 'event' }] })
 await post('/changes', { tenant: checkout, data: 'event' })
 await write(put(checkout, 'A', 1), put(checkout, 'B', 1))
@@ -51,6 +51,12 @@ t.test('gives no hint to a caller who cannot write, and none for the writes of o
   const { stdout } = await run(t, ['history', checkout, '--since', '1h', '--url', node.url, '--token', tokenOf('ann')])
   t.match(stdout, /revision/)
   t.notMatch(stdout, /run:/)
+})
+
+t.test('says who can undo an inherited change, and which tenant shares a collection', async (t) => {
+  const { output } = await runInTerminal(t, ['history', checkout, '--url', node.url], [], { CHANGEWELL_TOKEN: tokenOf('team') })
+  t.match(output, `inherited from acme\r\nA person with write access to acme can undo this: changewell undo ${inherited}\r\n`)
+  t.match(output, '~ acme/env/: child tenants now inherit its keys\r\n')
 })
 
 t.test('prints commands that do what they say', async (t) => {

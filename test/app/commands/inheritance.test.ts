@@ -124,7 +124,7 @@ test('commands with shared collections', async (t) => {
 
   t.test('lists inherited changes on a terminal, and in a pipe on request', async (t) => {
     const unshared = /^revision \d+ [^(]*\n~ acme\/dev\/config\/: no longer shared\r?\n {4}inherited from acme$/m
-    matches(t, await onTerminal('history acme/dev --limit 2'), unshared)
+    matches(t, await onTerminal('history acme/dev --limit 2'), /^revision \d+ [^(]*\n~ acme\/config\/: child tenants no longer inherit its keys\r?$/m)
     matches(t, await output('history acme/dev/config --inherit', bob), unshared)
     t.notMatch(await output('history acme/dev'), /inherited/)
     t.notMatch(await onTerminal('history acme/dev --own'), /inherited/)

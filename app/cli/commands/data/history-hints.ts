@@ -45,13 +45,14 @@ export class HistoryHints {
     this.#options = options
   }
 
-  /** Returns a line, or nothing if no command is known to work for the caller. */
+  /** Returns a line, or nothing if no command is known to work. */
   async next (changes: HistoryChange[]): Promise<string> {
     const undos = this.#undosFor(changes)
     let hint = undos && `To return to the value before this, run: ${undos.join(' && ')}\n`
     for (const way of [this.#undo(changes), this.#undoPart(changes), this.#revert(changes)]) {
       hint ??= way && await this.#line(way)
     }
+    hint ??= this.#lineForOthers(changes)
     const own = this.#undoCommand(changes)
     const series = undos ?? (own !== undefined && hint === `To undo this, run: ${own}\n` ? [own] : undefined)
     for (const change of changes) {
@@ -94,6 +95,18 @@ export class HistoryHints {
     return { purpose: `undo ${subject}`, tenants, words: ['undo', String(revision)], path: `/changes/${revision}/undo`, body: {} }
   }
 
+  /** Says who can undo an inherited change that the caller cannot undo. */
+  #lineForOthers (changes: HistoryChange[]): string | undefined {
+    const { read, write } = this.#options.caller
+    const sources = new Set(changes.flatMap(({ key, from }) => key === undefined ? [] : from ?? []))
+    const way = this.#undo(changes)
+    if (way === undefined || sources.size === 0) return undefined
+    if (coversAll(read, way.tenants) && coversAll(write, way.tenants)) return undefined
+    // The flags of the caller would name its credentials.
+    const command = commandLine(way.words, [], [])
+    return `A person with write access to ${escapeLine([...sources].join(' and '))} can ${way.purpose}: ${command}\n`
+  }
+
   #undoPart (changes: HistoryChange[]): Way | undefined {
     const { place: { tenant, collection }, undoesParts } = this.#options
     const own = changes.filter((change) => change.from === undefined && isConfiguration(change))
@@ -134,8 +147,7 @@ export class HistoryHints {
 
   async #line ({ purpose, tenants, words, names = [], path, body }: Way): Promise<string | undefined> {
     const { caller: { read, write, propose = [] }, flags, guards } = this.#options
-    const covers = (patterns: readonly string[]): boolean => (
-      tenants.every((tenant) => patterns.some((pattern) => patternCovers(pattern, tenant))))
+    const covers = (patterns: readonly string[]): boolean => coversAll(patterns, tenants)
     if (flags === null || !covers(read) || !covers([...write, ...propose])) return undefined
     const mayWrite = covers(write)
     const passage = await guards.passageOf(tenants, { path, body: { ...body, ...!mayWrite && { propose: true } } })
@@ -164,6 +176,10 @@ export function repeatedFlags (options: Record<string, unknown>): string[] | nul
   const flags = { url: '--url', profile: '--profile', tokenFile: '--token-file', ca: '--ca', cert: '--cert', key: '--key' }
   return Object.entries(flags).flatMap(([name, flag]) => (
     options[name] === undefined ? [] : [flag, String(options[name])]))
+}
+
+function coversAll (patterns: readonly string[], tenants: string[]): boolean {
+  return tenants.every((tenant) => patterns.some((pattern) => patternCovers(pattern, tenant)))
 }
 
 /** Events, leased keys and the end of a TTL cannot be taken back. */

@@ -17,6 +17,7 @@ import { readJson, toJsonText } from '../../api/raw-json.ts'
 import { nullIfRefused, openCall, openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
 import { boundOf, describeMissing, type HistoryChange as Change, type HistoryPage as Page } from '../../api/history-pages.ts'
 import { ReviewRecords } from '../../api/review-records.ts'
+import { nameOf } from '../../api/item.ts'
 import { tenantPath } from '../../api/paths.ts'
 import { createsPlace, describeChange, describePromotion, parseWithChanges } from '../../writes/listed-changes.ts'
 import { HistoryGuards } from './history-guards.ts'
@@ -88,7 +89,7 @@ async function * texts (
     const state = rollouts.has(signed.rollout) ? '' : await describeRollout(send, signed.rollout!)
     rollouts.add(signed.rollout)
     const listed = hints === null ? changes.map(({ inheritedFrom, ...change }) => change) : changes
-    yield describe(listed, notes) + state + (await hints?.next(changes) ?? '')
+    yield describe(listed, notes, hints === null ? describeWithSource : describeForPeople) + state + (await hints?.next(changes) ?? '')
   }
 }
 
@@ -178,7 +179,9 @@ function earlierState (changes: Change[], place: PlaceName): string | undefined 
   return isFinal ? undefined : `(undo: --at ${changes.at(-1)!.previous})`
 }
 
-function describe (changes: Change[], notes: Array<string | undefined>): string {
+function describe (
+  changes: Change[], notes: Array<string | undefined>, describeOne: (change: Change) => string
+): string {
   const { revision, timestamp } = changes.at(-1)!
   const signed = signedChange(changes)
   const head = [`revision ${revision}`, timeText(timestamp), shownAuthor(signed.author, signed), ...notes]
@@ -187,7 +190,7 @@ function describe (changes: Change[], notes: Array<string | undefined>): string 
   const listed = appliesRollout(changes) ? changes.filter(({ lease }) => lease === undefined) : changes
   const link = commitLink(signed)
   const links = link === undefined ? [] : [`${link}\n`]
-  return `${styled('bold', inLine(head))}\n${[...messages, ...links, ...listed.map(describeWithSource)].join('')}`
+  return `${styled('bold', inLine(head))}\n${[...messages, ...links, ...listed.map(describeOne)].join('')}`
 }
 
 /** A pause changes no data, so only the record has its reason. The record can be hidden, deleted or unavailable. */
@@ -211,6 +214,14 @@ function signedChange (changes: Change[]): Change {
 function describeWithSource (change: Change): string {
   const description = describeChange(change, true)
   return change.from === undefined ? description : `${description}    inherited from ${inLine(change.from)}\n`
+}
+
+/** Names the collection that is shared, because several ancestors can share one with the same name. */
+function describeForPeople (change: Change): string {
+  const { type, tenant, from = tenant, collection, data } = change
+  const update = type === 'collection-update' ? decodeCollectionUpdate(data!.bytes) : undefined
+  if (update === undefined || !('shared' in update)) return describeWithSource(change)
+  return `~ ${inLine(nameOf(from, collection))}/: child tenants ${update.shared ? 'now' : 'no longer'} inherit its keys\n`
 }
 
 function isSchemaChange ({ type, data }: Change): boolean {
