@@ -169,6 +169,13 @@ t.test('returns to the previous values after a later crash with --restart, but o
   matches(t, await site.run(['run', config, '--restart', '--no-cache', ...service]), { code: 2, stderr: /Remove --no-cache/ })
 })
 
+t.test('returns to the previous values with --restart if it cannot store them', async (t) => {
+  const { site, command } = await start(t, () => ['run', config, '--restart', '--cache', join(process.execPath, 'cache'), ...service])
+  await site.settled(await site.write({ A: 'new' }))
+  writeFileSync(join(site.folder, 'broken'), 'new\n')
+  t.equal(await command.waitForOutput(/new\n.*\n/), 'old\nnew\nold\n')
+})
+
 t.test('returns to the committed values if a first start fails with an inherited trial', async (t) => {
   const words = ['run', config, '--no-cache', '--instance', 'web-1', ...service]
   const { site, command } = await start(t, () => words)

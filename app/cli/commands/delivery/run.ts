@@ -81,7 +81,10 @@ async function runOnce (target: Target, words: string[], options: Options & { na
   return await (program = await Program.start(words, environment, { sharesTerminal: true })).ended
 }
 
-async function supervise (target: Target, words: string[], options: Options & { name: string }): Promise<Exit> {
+/** @param fallback that of the previous start, because it may have failed to store its blame on disk */
+async function supervise (
+  target: Target, words: string[], options: Options & { name: string }, fallback?: Fallback
+): Promise<Exit> {
   const opener = await Opener.of(target.collection, options)
   // The values of one ring must not be the fallback of another.
   const source = { ...target, tenant: ringChoiceOf(target, options)?.own ?? target.tenant }
@@ -100,7 +103,7 @@ async function supervise (target: Target, words: string[], options: Options & { 
   let supervisor: Supervisor
   let exit: Exit
   try {
-    const fallback = await Fallback.open(subscription.folder, [source, words], options.trialTime)
+    fallback ??= await Fallback.open(subscription.folder, [source, words], options.trialTime)
     supervisor = new Supervisor(subscription, fallback, words, { ...options, opener })
     const { exit: end, failure } = await supervisor.run()
     if (failure !== undefined) {
@@ -118,7 +121,7 @@ async function supervise (target: Target, words: string[], options: Options & { 
   }
   if (!supervisor.release()) return exit
   stderr.write(`changewell: starting ${words[0]} again\n`)
-  return await supervise(target, words, options)
+  return await supervise(target, words, options, fallback)
 }
 
 /** The first process of a container would ignore the signals while it waits. */
