@@ -35,6 +35,13 @@ export function servicesOf (tenants: readonly NamedTenant[]): Service[] {
   const holdsServices = (environment: string): boolean => (
     childrenOf(environment).length > (environment.split('/').length <= 2 || !readable.has(environment) ? 0 : 3))
 
+  /** True if a tenant has environments. A name such as `staging-proxy` is a service if it has nothing else. */
+  function isGroup (tenant: string): boolean {
+    const children = childrenOf(tenant)
+    if (!children.some(isEnvironment)) return false
+    return !isEnvironment(tenant) || (/[^a-z]/i.test(lastSegmentOf(tenant)) && children.every(isEnvironment))
+  }
+
   function inEnvironments (parent: string, environments: string[]): Service[] {
     if (!environments.some(holdsServices)) {
       if (parent === '') return environments.map(single)
@@ -53,10 +60,9 @@ export function servicesOf (tenants: readonly NamedTenant[]): Service[] {
   function below (parent: string): Service[] {
     const children = childrenOf(parent)
     if (children.length === 0) return parent === '' ? [] : [single(parent)]
-    if (!children.some(isEnvironment)) return children.flatMap(below)
     // A sibling of an environment is one too, unless it has environments of its own.
-    const isGroup = (child: string): boolean => !isEnvironment(child) && childrenOf(child).some(isEnvironment)
     const environments = children.filter((child) => !isGroup(child)).sort(byStage)
+    if (!environments.some(isEnvironment)) return children.flatMap(below)
     return [...inEnvironments(parent, environments), ...children.filter(isGroup).flatMap(below)]
   }
 

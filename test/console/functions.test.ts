@@ -32,6 +32,9 @@ test('finds the services in both layouts, also among the tenants of one team', a
     'acme/live-chat': ['acme/live-chat', ...chat], 'acme/products': ['acme/products'], shop: ['shop'],
   })
   t.strictSame(found(chat), { 'acme/live-chat': [undefined, ...chat] })
+  const proxy = ['acme/staging-proxy/dev', 'acme/staging-proxy/production']
+  t.strictSame(found([...chat, ...proxy]), { 'acme/live-chat': [undefined, ...chat], 'acme/staging-proxy': [undefined, ...proxy] })
+  t.strictSame(Object.keys(found(['acme/prod-eu/checkout', 'acme/prod-eu/test'])), ['acme/*/checkout', 'acme/*/test'])
   const services = servicesOf(tenantsOf(environmentsFirst))
   t.strictSame(rootsOf(findService(services, 'acme/production/checkout/locks')!), checkout.slice(1))
   t.equal(findService(services, 'acme/production'), undefined)
