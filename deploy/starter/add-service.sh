@@ -14,6 +14,7 @@ case $1 in
   '' | -* | *[!a-z0-9-]*) fail 'a name has lower-case letters, digits and hyphens, and does not start with a hyphen' ;;
 esac
 for environment in $environments; do
+  [ -d "$environment" ] || fail "config/$environment does not exist. Correct the list of environments in this script."
   [ ! -e "$environment/$1" ] || fail "config/$environment/$1 already exists. Choose another name."
 done
 

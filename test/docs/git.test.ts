@@ -1,4 +1,4 @@
-import { cpSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, renameSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'tap'
 import { parse } from 'yaml'
@@ -60,4 +60,7 @@ test('the script of the starter refuses a bad or taken name, and adds nothing', 
   matches(t, await add('eu/refunds'), { code: 1, stderr: /lower-case letters/ })
   matches(t, await add('refunds'), { code: 1, stderr: /config\/production\/refunds already exists/ })
   t.equal(existsSync(join(cwd, 'config/dev/refunds')), false)
+  renameSync(join(cwd, 'config/staging'), join(cwd, 'config/qa'))
+  matches(t, await add('mail'), { code: 1, stderr: /config\/staging does not exist/ })
+  t.equal(existsSync(join(cwd, 'config/dev/mail')), false)
 })
