@@ -1,5 +1,5 @@
 /* Entry point of `npm run release`. The checkout changes only after all artifacts have been built. */
-import { spawnSync } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -36,6 +36,8 @@ function release (options: Options): void {
   if (dated !== changelog) changes.set('CHANGELOG.md', dated)
 
   const temporary = mkdtempSync(join(tmpdir(), 'changewell-release-'))
+  // Ctrl-C skips `finally`, and a handler cannot run during the builds. The input of this shell ends with this process.
+  const cleaner = spawn('/bin/sh', ['-c', 'read line; sleep 1; rm -rf "$0"', temporary], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
   try {
     const [source, artifacts] = [join(temporary, 'source'), join(temporary, 'artifacts')]
     for (const path of trackedFiles(checkout)) cpSync(join(checkout, path), join(source, path))
@@ -46,6 +48,7 @@ function release (options: Options): void {
     writeChecksums(artifacts)
     cpSync(artifacts, options.out, { recursive: true })
   } finally {
+    cleaner.kill()
     rmSync(temporary, { recursive: true, force: true })
   }
   for (const [path, text] of changes) writeFileSync(join(checkout, path), text)

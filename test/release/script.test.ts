@@ -1,5 +1,7 @@
 /* Tests the parts of `npm run release` that build nothing. `test/app/package.test.ts` installs its artifacts. */
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'tap'
 import { version } from '../../app/version.ts'
@@ -7,6 +9,8 @@ import { goModuleOf } from '../../release/add-address.ts'
 import { readOptions } from '../../release/options.ts'
 import { versionChanges } from '../../release/version-changes.ts'
 import { project } from '../support/project.ts'
+import { tempDir } from '../support/temp-dir.ts'
+import { waitFor } from '../support/wait-for.ts'
 
 const repository = 'https://git.example.com/changewell.git'
 
@@ -40,6 +44,19 @@ test('refuses invalid arguments', async (t) => {
     [[...valid, '--publish'], /--publish/],
   ]
   for (const [args, message] of cases) t.throws(() => readOptions(args, project), message, args.join(' '))
+})
+
+test('deletes its copy of the project after Ctrl-C', async (t) => {
+  const folder = tempDir(t)
+  // Each tool answers the question for its version. The first build interrupts the process group, as a terminal does.
+  for (const tool of ['helm', 'mvn', 'npm', 'python3']) {
+    writeFileSync(join(folder, tool), '#!/bin/sh\ncase "$*" in *version) ;; *) kill -INT 0;; esac\n', { mode: 0o755 })
+  }
+  const args = ['--import=tsx', 'release/index.ts', version, '--repository', repository, '--out', join(folder, 'out')]
+  const env = { PATH: `${folder}:${process.env.PATH}`, TMPDIR: folder }
+  const child = spawn(process.execPath, args, { cwd: project, env, detached: true, stdio: 'ignore' })
+  t.strictSame(await once(child, 'exit'), [null, 'SIGINT'])
+  await waitFor(() => !readdirSync(folder).some((name) => name.startsWith('changewell-release-')), 'the deletion of the copy')
 })
 
 test('derives the path of the Go module from the address and the major version', async (t) => {
