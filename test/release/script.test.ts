@@ -48,10 +48,9 @@ test('refuses invalid arguments', async (t) => {
 
 test('deletes its copy of the project after Ctrl-C', async (t) => {
   const folder = tempDir(t)
-  // Each tool answers the question for its version. The first build interrupts the process group, as a terminal does.
-  for (const tool of ['helm', 'mvn', 'npm', 'python3']) {
-    writeFileSync(join(folder, tool), '#!/bin/sh\ncase "$*" in *version) ;; *) kill -INT 0;; esac\n', { mode: 0o755 })
-  }
+  // The first tool that finds the folder of the copy interrupts the process group, as a terminal does.
+  const script = '#!/bin/sh\nif [ -d "$TMPDIR"/changewell-release-* ]; then kill -INT 0; fi\n'
+  for (const tool of ['git', 'helm', 'mvn', 'npm', 'python3']) writeFileSync(join(folder, tool), script, { mode: 0o755 })
   const args = ['--import=tsx', 'release/index.ts', version, '--repository', repository, '--out', join(folder, 'out')]
   const env = { PATH: `${folder}:${process.env.PATH}`, TMPDIR: folder }
   const child = spawn(process.execPath, args, { cwd: project, env, detached: true, stdio: 'ignore' })
