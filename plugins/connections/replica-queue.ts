@@ -5,6 +5,12 @@ import type { Mark } from './client-hello.ts'
 /** New connections can delay the start of the next handshake by this time. */
 const delayMsMax = 50
 
+/**
+ * Each turn also has a slice of all other work, so one handshake for each turn would make a rush several times as long.
+ * A turn starts one for each hundred that wait, up to this number.
+ */
+const startsPerTurnMax = 8
+
 interface Waiting {
   socket: Socket
   start: () => void
@@ -23,6 +29,10 @@ export class ReplicaQueue {
   readonly #returning: Waiting[] = []
   #hasAccepted = false
   #isRunning = false
+
+  get size (): number {
+    return this.#starting.length + this.#returning.length
+  }
 
   /** Call this method for each new connection of the listener. */
   onAccept (): void {
@@ -49,14 +59,14 @@ export class ReplicaQueue {
 
   async #run (): Promise<void> {
     this.#isRunning = true
-    for (let startedAt = performance.now(); this.#starting.length + this.#returning.length > 0;) {
+    for (let startedAt = performance.now(); this.size > 0;) {
       this.#hasAccepted = false
       await setImmediate()
       if (this.#hasAccepted && performance.now() - startedAt < delayMsMax) continue
       startedAt = performance.now()
+      const count = this.#hasAccepted ? 1 : Math.min(startsPerTurnMax, Math.ceil(this.size / 100))
       // In a long rush, the oldest client would give up during its handshake.
-      const next = this.#starting.pop() ?? this.#returning.pop()
-      next?.start()
+      for (let started = 0; started < count; started++) (this.#starting.pop() ?? this.#returning.pop())?.start()
     }
     this.#isRunning = false
   }

@@ -53,6 +53,9 @@ interface Portion {
 const reportsPerSecond = 200
 const intervalSecondsMin = 5
 
+/** Anyone can wait for a handshake, so a rush raises the interval only to this time. */
+const rushSecondsMax = 60
+
 /** A consumer is silent after it has missed this many reports. */
 export const missedReportsMax = 3
 
@@ -110,7 +113,17 @@ export class Reports {
 
   /** The interval at which consumers should report. */
   get intervalSeconds (): number {
-    return Math.max(intervalSecondsMin, Math.ceil(this.#places / reportsPerSecond))
+    return this.intervalSecondsWith(0)
+  }
+
+  /**
+   * The second report of a replica costs a handshake, so it should follow the rush in which the replica has arrived.
+   *
+   * @param arriving the number of replicas that wait for their first handshake
+   */
+  intervalSecondsWith (arriving: number): number {
+    const inRush = Math.min(rushSecondsMax, (this.#places + arriving) / reportsPerSecond)
+    return Math.ceil(Math.max(intervalSecondsMin, this.#places / reportsPerSecond, inRush))
   }
 
   /**

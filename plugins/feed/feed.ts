@@ -156,10 +156,11 @@ export class Feed {
    */
   openStream (
     owner: string,
-    options: Omit<StreamOptions, 'tail' | 'bufferBytesMax' | 'stallSeconds' | 'renderProblem' | 'onEnd'>,
+    options: Omit<StreamOptions, 'owner' | 'tail' | 'bufferBytesMax' | 'stallSeconds' | 'renderProblem' | 'onEnd'>,
     onEnd?: (reason: EndReason) => void
   ): void {
     const stream = new FeedStream({
+      owner,
       tail: this.tail,
       bufferBytesMax: this.#options.streamBufferBytesMax,
       stallSeconds: this.#options.streamStallSeconds,

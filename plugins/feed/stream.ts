@@ -20,6 +20,7 @@ export interface StreamTrial {
 
 export interface StreamOptions extends Reader {
   trial?: StreamTrial | undefined
+  owner: string
   response: ServerResponse
   since: number
   /** True ends the response after the first progress message with `atEnd`. */
@@ -91,6 +92,10 @@ export class FeedStream {
 
   get cursor (): number {
     return this.#cursor
+  }
+
+  get owner (): string {
+    return this.#options.owner
   }
 
   get canMove (): boolean {

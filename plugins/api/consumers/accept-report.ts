@@ -39,7 +39,7 @@ export function acceptReport (app: FastifyInstance, request: ReportRequest, tena
   const { identity, authored } = app.access.of(request)
   const tokenId = authored.attribution?.tokenId
   const consumerId = request.headers['changewell-consumer']
-  const intervalSeconds = request.body.intervalSeconds ?? reports.intervalSeconds
+  const intervalSeconds = request.body.intervalSeconds ?? reports.intervalSecondsWith(app.tls.replicas.size)
   const report: Report = { name, instance, revision, inherit, intervalSeconds, tenants: tenant.path }
   if (collections !== undefined) report.collections = collections
   if (trial !== undefined) report.trial = trial

@@ -20,6 +20,7 @@ const readersPerSecondMin = 60
 /** Behind a load balancer, an attempt can reach this node again, so the node repeats its request. */
 const requestsMax = 5
 const repeatMs = 400
+const creditAtStart = 50
 
 /** The libraries give up an attempt after one second. */
 const lastAttemptMs = 1200
@@ -31,17 +32,17 @@ const moveMsMax = requestsMax * repeatMs + lastAttemptMs
  * closed. Returns early if no other node could take them.
  */
 export async function drain ({ feed, durationMsMax, hasPeers }: DrainOptions): Promise<void> {
-  // Each attempt costs a handshake, and readers that know only this node always fail. So moves pay for repetitions.
-  let repetitionsLeft = 50
+  // Each attempt costs a handshake, and readers that know only this node always fail. So the moves of each owner pay
+  // for its repetitions.
+  const credits = new Map<string, number>()
+  const creditOf = ({ owner }: FeedStream): number => credits.get(owner) ?? creditAtStart
 
   async function dismiss (stream: FeedStream): Promise<void> {
     for (let count = 1; stream.canMove && !stream.hasEnded; count++) {
       stream.askToMove('all')
-      const isLast = count === requestsMax
       await sleep(repeatMs, undefined, { ref: false })
-      if (stream.hasEnded) repetitionsLeft += 2
-      else if (isLast || repetitionsLeft === 0) break
-      else repetitionsLeft--
+      if (!stream.hasEnded && (count === requestsMax || creditOf(stream) === 0)) break
+      credits.set(stream.owner, creditOf(stream) + (stream.hasEnded ? 2 : -1))
     }
     if (stream.canMove && !stream.hasEnded) await sleep(lastAttemptMs, undefined, { ref: false })
     stream.shutDown()

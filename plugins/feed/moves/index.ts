@@ -68,7 +68,9 @@ async function moves (app: FastifyInstance): Promise<void> {
       if (readers === 0 || !await hasPeers()) return
       app.log.info({ readers }, 'moving readers to other nodes')
       await raft.transferLeadership(null)
+      const leftBefore = feed.ended.client
       await drain({ feed, hasPeers, durationMsMax: config.shutdownSeconds * 1000 * drainPart })
+      app.log.info({ moved: feed.ended.client - leftBefore, closed: feed.ended.shutdown + feed.streams }, 'readers have left')
     },
   })
 }

@@ -83,6 +83,7 @@ async function start (config: Config): Promise<void> {
     else logger.info({ signal }, 'shutting down')
     if (err === undefined) await app.moves.drain()
     await app.close()
+    logger.info('node stopped')
     await threadPoolIdle()
     // After the terminal is closed, the exit handlers of Node.js fail, and the process hangs at 100 % CPU.
     if (signal === 'SIGHUP' && process.stdout.isTTY) process.kill(process.pid, 'SIGKILL')
