@@ -25,6 +25,12 @@ export function isConfiguration ({ type, tenant, key, lease, rollout }: Change):
   return rollout === undefined || type !== 'collection-create'
 }
 
+/** True for the event that the cluster appends at each step of a trial. It changes no data. */
+export function isTrialEvent ({ tenant, message, data }: Change): boolean {
+  const [, id] = /^Trial of rollout (\d+)$/.exec(message ?? '') ?? []
+  return tenant === undefined && id !== undefined && data === `{"trial":${id}}`
+}
+
 /** Describes a change of the sharing or the schemas of a collection. Returns undefined for other changes. */
 export function updateText ({ type, data }: { type: string, data?: string | undefined }): string | undefined {
   if (type !== 'collection-update' || data === undefined) return undefined

@@ -1,10 +1,11 @@
 import { before, test } from 'tap'
 import { openReplica, type Replica } from '../../clients/node/src/index.ts'
-import { tokenOf } from '../auth/files.ts'
+import { bearer, tokenOf } from '../auth/files.ts'
 import { Gate } from '../rollouts/gate.ts'
+import { matches } from '../support/matches.ts'
 import { without } from '../support/requirements.ts'
 import { waitFor } from '../support/wait-for.ts'
-import { addConsole, checkAccessibility } from './page.ts'
+import { addConsole, checkAccessibility, openPage } from './page.ts'
 import { dev, openServices, production, tenantPath } from './services.ts'
 
 before(addConsole)
@@ -28,7 +29,7 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
     const changes = [{ tenant: 'acme/shop', collection: 'env', key: 'REGION', data: 'us' }]
     const { id } = await request('POST', 'imports', { changes, propose: true, stages: [{ ring: '25%', seconds: 600 }] })
     await page.goto(`${url}/#/proposals/${id}`)
-    await plan.getByText(`No canary for 1 program with only one instance: mail in ${production}.`).waitFor()
+    await plan.getByText(`The only instance of 1 program gets the change last, without a trial of its own: mail in ${production}.`).waitFor()
     t.strictSame(await plan.getByRole('row').nth(1).getByRole('cell').allTextContents(), [`${name} in ${dev}`, '4', '1'])
     await checkAccessibility(t, page, 'plan')
   })
@@ -103,5 +104,19 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
     await page.getByRole('textbox', { name: 'Stages' }).fill('25%:1h')
     await click('Plan rollout')
     await plan.getByText('updates 4 instances').waitFor()
+  })
+
+  await t.test('omits the events of trials from the changes', async (t) => {
+    await request('POST', 'changes', { data: 'deployed' })
+    const all = await openPage(t, url, 'changes', { extraHTTPHeaders: bearer('ann') })
+    await all.getByText('WORKERS').first().waitFor()
+    t.equal(await all.getByText('event without a tenant').count(), 1)
+  })
+
+  await t.test('shows the success that has followed an aborted rollout of a service', async (t) => {
+    await page.goto(`${url}/#/services/${encodeURIComponent('acme/shop')}`)
+    const states = page.getByRole('list', { name: 'Active or recent' }).locator('.pill')
+    await states.first().waitFor()
+    matches(t, (await states.allTextContents()).slice(0, 2), [/^(applied|watching|unconfirmed)$/, 'aborted'])
   })
 })

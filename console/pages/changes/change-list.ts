@@ -1,5 +1,5 @@
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { endOf, updateText, writesOf, type Change } from '../../api/change.ts'
+import { endOf, isTrialEvent, updateText, writesOf, type Change } from '../../api/change.ts'
 import { follow } from '../../api/feed.ts'
 import { lastEarlyRevision, newestRevision, searchBackwards, type Filter, type Range } from '../../api/history.ts'
 import { excerptOf } from '../../parts/text/text-value.ts'
@@ -46,7 +46,8 @@ export function useChangeList (selection: Selection, isPaused: boolean): ChangeL
   const [searchError, setSearchError] = useState<Error>()
   /** The search ends after `first`, and the feed continues after `revision`. */
   const position = useRef({ first: 0, revision: 0 }).current
-  const isInTime = (change: Change): boolean => timeOf(change) >= from && timeOf(change) <= until
+  const isListed = (change: Change): boolean => (
+    timeOf(change) >= from && timeOf(change) <= until && !isTrialEvent(change))
 
   useTask(true, setFeedError, async (signal) => {
     const { first, last } = await revisionsOf(selection, signal)
@@ -68,7 +69,7 @@ export function useChangeList (selection: Selection, isPaused: boolean): ChangeL
       onChanges (changes) {
         // Shows all changes that arrive before the next frame at once.
         if (received.length === 0) requestAnimationFrame(show)
-        received.push(...changes.filter(isInTime).map(shorten))
+        received.push(...changes.filter(isListed).map(shorten))
         // Browsers render no frames while the tab is hidden.
         if (received.length > changesMax) received.splice(0, received.length - changesMax - 1)
       },
@@ -85,7 +86,7 @@ export function useChangeList (selection: Selection, isPaused: boolean): ChangeL
   useTask(isSearching, setSearchError, async (signal) => {
     let last = range!.after
     for await (const older of searchBackwards({ filter, after: position.first, last, shorten, signal })) {
-      const [end, selected] = [last, older.changes.filter(isInTime)]
+      const [end, selected] = [last, older.changes.filter(isListed)]
       // The list has moved on if the feed has filled it meanwhile.
       setRange((shown) => shown!.after === end
         ? { ...older, gapEnd: shown!.gapEnd ?? older.gapEnd, changes: [...shown!.changes, ...selected] }
