@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import type { AddressInfo } from 'node:net'
+import { createServer as createPlainServer, type AddressInfo } from 'node:net'
 import { createServer, type TLSSocket } from 'node:tls'
 import type { Test } from 'tap'
 import { authority, leaf, PemFolder } from '../../test/support/certificates.ts'
@@ -71,6 +71,23 @@ testClients('does not wait for returning replicas before its first copy', async 
   proxy.server.on('connection', (socket) => { if (++attempts <= 3) socket.destroy() })
   await adapter.open(t, { ...proxy.options, tenant: tenant.name, consumer: false })
   t.strictSame(proxy.kinds(), ['read starts'])
+})
+
+testClients('waits for a slow handshake if it has only one URL', async (t, adapter) => {
+  const tenant = await Tenant.create(node)
+  const proxy = await openProxy(t)
+  let attempts = 0
+  // The delay exceeds the timeouts for connecting and for a response.
+  const slow = createPlainServer((socket) => {
+    attempts++
+    socket.on('error', () => {})
+    setTimeout(() => proxy.server.emit('connection', socket), 21_000).unref()
+  })
+  await once(slow.listen(0, '127.0.0.1'), 'listening')
+  t.teardown(() => { slow.close() })
+  const urls = [`https://127.0.0.1:${(slow.address() as AddressInfo).port}`]
+  await adapter.open(t, { ...proxy.options, urls, tenant: tenant.name, consumer: false })
+  t.equal(attempts, 1)
 })
 
 testWriters('does not let a write wait for other replicas', async (t, adapter) => {

@@ -12,6 +12,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,12 +21,14 @@ import (
 )
 
 const (
-	headersTimeout   = 20 * time.Second // a node can wait 10 seconds for the requested revision
-	heartbeatDefault = 15 * time.Second
-	heartbeatGrace   = 10 * time.Second
-	retryAfterMax    = 5 * time.Minute
-	documentBytesMax = 1 << 20
-	clusterHeader    = "Changewell-Cluster-Id"
+	headersTimeout = 20 * time.Second // a node can wait 10 seconds for the requested revision
+	// In a rush, a handshake can wait long. With only one URL, another attempt would only add work.
+	onlyHandshakeTimeout = 90 * time.Second
+	heartbeatDefault     = 15 * time.Second
+	heartbeatGrace       = 10 * time.Second
+	retryAfterMax        = 5 * time.Minute
+	documentBytesMax     = 1 << 20
+	clusterHeader        = "Changewell-Cluster-Id"
 )
 
 // client sends all requests to the same node, until the follower moves on.
@@ -145,7 +148,18 @@ func (c *client) exchange(request *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(request.Context())
 	timer := time.AfterFunc(headersTimeout, func() { cancel(errors.New("the node has sent no data for too long")) })
 	defer timer.Stop()
-	response, err := transport.RoundTrip(request.WithContext(ctx))
+	// A handshake can outlast the request that has started it.
+	var isAnswered atomic.Bool
+	restart := func(timeout time.Duration) {
+		if !isAnswered.Load() {
+			timer.Reset(timeout)
+		}
+	}
+	response, err := transport.RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		TLSHandshakeStart: func() { restart(transport.TLSHandshakeTimeout) },
+		TLSHandshakeDone:  func(tls.ConnectionState, error) { restart(headersTimeout) },
+	})))
+	isAnswered.Store(true)
 	if err != nil {
 		cancel(nil)
 		return nil, err

@@ -53,6 +53,9 @@ func newTransport(options *Options, isReconnecting bool) (*http.Transport, error
 		transport = options.Transport.Clone()
 	}
 	// A handshake continues after its request is cancelled, so it needs its own limit.
+	if len(options.URLs) == 1 {
+		transport.TLSHandshakeTimeout = cmp.Or(transport.TLSHandshakeTimeout, onlyHandshakeTimeout)
+	}
 	transport.TLSHandshakeTimeout = cmp.Or(transport.TLSHandshakeTimeout, headersTimeout)
 	transport.DisableKeepAlives = false
 	// A proxy that compresses a feed would hold its lines back.

@@ -54,7 +54,8 @@ const reportsPerSecond = 200
 const intervalSecondsMin = 5
 
 /** Anyone can wait for a handshake, so a rush raises the interval only to this time. */
-const rushSecondsMax = 60
+const rushSecondsMax = 90
+const arrivalsPerSecond = 50
 
 /** A consumer is silent after it has missed this many reports. */
 export const missedReportsMax = 3
@@ -119,10 +120,10 @@ export class Reports {
   /**
    * The second report of a replica costs a handshake, so it should follow the rush in which the replica has arrived.
    *
-   * @param arriving the number of replicas that wait for their first handshake
+   * @param arriving the number of replicas that wait for a handshake, or catch up
    */
   intervalSecondsWith (arriving: number): number {
-    const inRush = Math.min(rushSecondsMax, (this.#places + arriving) / reportsPerSecond)
+    const inRush = Math.min(rushSecondsMax, arriving / arrivalsPerSecond)
     return Math.ceil(Math.max(intervalSecondsMin, this.#places / reportsPerSecond, inRush))
   }
 

@@ -30,6 +30,8 @@ export class Feed {
   readonly waiters: Waiters
   /** Number of closed streams by reason. */
   readonly ended: Record<EndReason, number> = { client: 0, stalled: 0, shutdown: 0, problem: 0 }
+  /** Number of open streams with which readers catch up. */
+  finiteStreams = 0
   readonly #options: FeedOptions
   readonly #streams = new Set<FeedStream>()
   readonly #streamPlaces: FairLimit
@@ -159,6 +161,7 @@ export class Feed {
     options: Omit<StreamOptions, 'owner' | 'tail' | 'bufferBytesMax' | 'stallSeconds' | 'renderProblem' | 'onEnd'>,
     onEnd?: (reason: EndReason) => void
   ): void {
+    const { isFinite } = options
     const stream = new FeedStream({
       owner,
       tail: this.tail,
@@ -167,6 +170,7 @@ export class Feed {
       renderProblem: this.#options.renderProblem,
       onEnd: (ended, reason) => {
         this.#streams.delete(ended)
+        if (isFinite) this.finiteStreams--
         this.#streamPlaces.remove(owner)
         this.ended[reason]++
         onEnd?.(reason)
@@ -175,6 +179,7 @@ export class Feed {
       ...options,
     })
     this.#streams.add(stream)
+    if (isFinite) this.finiteStreams++
     this.#streamPlaces.add(owner)
     // The response emits no event if the client has already disconnected.
     if (options.response.destroyed) stream.end('client')

@@ -33,7 +33,7 @@ test('lists a consumer as silent, then forgets it, and stays within its limit', 
   const many = table(10_000)
   for (let at = 0; at < 10_000; at++) many.add(`${at}`)
   t.equal(many.reports.intervalSeconds, 50)
-  t.strictSame([0, 1000, 30_000].map((arriving) => many.reports.intervalSecondsWith(arriving)), [50, 55, 60], 'in a rush')
+  t.strictSame([0, 3000, 30_000].map((arriving) => many.reports.intervalSecondsWith(arriving)), [50, 60, 90], 'in a rush')
 })
 
 test('lists a failed or revoked consumer for an hour', async (t) => {

@@ -12,9 +12,13 @@ export interface ConnectOptions {
   signal: AbortSignal | undefined
   /** An application protocol (ALPN) that marks replicas. In a rush, the node serves its other callers first. */
   mark: string | null
+  /** True if the client has no other configured URL. */
+  isOnlyNode: boolean
 }
 
 const connectMs = 10_000
+/** In a rush, a handshake can wait long. With only one URL, another attempt would only add work. */
+const onlyHandshakeMs = 90_000
 const headBytesMax = 65_536
 
 /**
@@ -22,19 +26,24 @@ const headBytesMax = 65_536
  * cluster that has reported it.
  */
 export async function connect (node: Node, options: ConnectOptions): Promise<Socket> {
-  const { proxy, certificates, signal, mark } = options
+  const { proxy, certificates, signal, mark, isOnlyNode } = options
   // The reason of a signal can be any value, but the request expects an error of Node.js.
   if (signal?.aborted === true) throw new Error('The request was aborted')
   const { hostname, zone, port, host } = proxy ?? node
   let socket = net.connect({ host: hostname + zone, port, noDelay: true }).unref()
   const abort = (): void => { socket.destroy(new Error('The request was aborted')) }
   const timeoutMs = Math.min(connectMs, node.connectMsMax ?? Infinity)
-  const timer = setTimeout(() => socket.destroy(new Error(`${host} has not sent any data for too long`)), timeoutMs).unref()
+  const giveUp = (): void => { socket.destroy(new Error(`${host} has not sent any data for too long`)) }
+  let timer = setTimeout(giveUp, timeoutMs).unref()
   signal?.addEventListener('abort', abort)
   try {
     await once(socket, 'connect')
     if (proxy !== null && needsTunnel(node)) await openTunnel(socket, node, proxy)
     if (node.isSecure) {
+      if (mark !== null && isOnlyNode) {
+        clearTimeout(timer)
+        timer = setTimeout(giveUp, onlyHandshakeMs).unref()
+      }
       const servername = net.isIP(node.hostname) === 0 ? node.hostname : ''
       const protocols = mark === null ? {} : { ALPNProtocols: ['http/1.1', mark] }
       socket = tls.connect({ socket, host: node.hostname, servername, ...certificates, ...protocols }).unref()

@@ -170,11 +170,12 @@ export class Http {
     const url = new URL(node.base + path)
     const authorization = token === undefined ? node.authorization : `Bearer ${token}`
     const mark = !isForCopy ? null : this.isReconnecting ? 'changewell-reconnect' : 'changewell-start'
+    const isOnlyNode = this.nodes.configured.length === 1 && node.clusterId === null
     const options: Connecting = {
       method,
       headers: { ...headers, ...(authorization === undefined ? {} : { authorization }) },
       agent: this.#agentOf(node, requestOptions),
-      connect: () => connect(node, { proxy: this.#proxy, certificates, signal, mark }),
+      connect: () => connect(node, { proxy: this.#proxy, certificates, signal, mark, isOnlyNode }),
       signal,
       // The agent reuses a connection only for requests with the same certificates.
       ...certificates,

@@ -22,6 +22,8 @@ CLUSTER_HEADER = "Changewell-Cluster-Id"
 Thread = Literal["follower", "reporter"]
 
 _CONNECT_SECONDS = 10
+# In a rush, a handshake can wait long. With only one URL, another attempt would only add work.
+_ONLY_HANDSHAKE_SECONDS = 90
 _HEADERS_SECONDS = 20  # A node can wait 10 seconds for the requested revision.
 _HEARTBEAT_SECONDS_DEFAULT = 15
 _HEARTBEAT_GRACE_SECONDS = 10
@@ -132,7 +134,9 @@ class Client:
         if not self.connecting.acquire(timeout=_until(deadline, _HEADERS_SECONDS)):
             raise TimeoutError("timed out")
         try:
-            return self._connect(node, _until(deadline, _CONNECT_SECONDS))
+            is_patient = node.is_secure and len(self.nodes) == 1
+            seconds = _ONLY_HANDSHAKE_SECONDS if is_patient else _CONNECT_SECONDS
+            return self._connect(node, _until(deadline, seconds))
         finally:
             self.connecting.release()
 

@@ -39,7 +39,8 @@ export function acceptReport (app: FastifyInstance, request: ReportRequest, tena
   const { identity, authored } = app.access.of(request)
   const tokenId = authored.attribution?.tokenId
   const consumerId = request.headers['changewell-consumer']
-  const intervalSeconds = request.body.intervalSeconds ?? reports.intervalSecondsWith(app.tls.replicas.size)
+  const arriving = app.tls.replicas.size + app.feed.finiteStreams
+  const intervalSeconds = request.body.intervalSeconds ?? reports.intervalSecondsWith(arriving)
   const report: Report = { name, instance, revision, inherit, intervalSeconds, tenants: tenant.path }
   if (collections !== undefined) report.collections = collections
   if (trial !== undefined) report.trial = trial

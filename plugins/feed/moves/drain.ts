@@ -17,15 +17,12 @@ const missedChecksMax = 3
 
 const readersPerSecondMin = 60
 
-/** Behind a load balancer, an attempt can reach this node again, so the node repeats its request. */
-const requestsMax = 5
-const repeatMs = 400
-const creditAtStart = 50
-
 /** The libraries give up an attempt after one second. */
-const lastAttemptMs = 1200
+const attemptMs = 1200
 
-const moveMsMax = requestsMax * repeatMs + lastAttemptMs
+/** An attempt can reach this node again behind a load balancer, or a busy one. So the node repeats its request. */
+const requestsMin = 3
+const creditAtStart = 50
 
 /**
  * Sends the readers of a stopping node away at a steady pace. Readers that can move get the chance, and the others are
@@ -40,17 +37,16 @@ export async function drain ({ feed, durationMsMax, hasPeers }: DrainOptions): P
   async function dismiss (stream: FeedStream): Promise<void> {
     for (let count = 1; stream.canMove && !stream.hasEnded; count++) {
       stream.askToMove('all')
-      await sleep(repeatMs, undefined, { ref: false })
-      if (!stream.hasEnded && (count === requestsMax || creditOf(stream) === 0)) break
+      await sleep(attemptMs, undefined, { ref: false })
+      if (!stream.hasEnded && creditOf(stream) <= (count < requestsMin ? 0 : creditAtStart)) break
       credits.set(stream.owner, creditOf(stream) + (stream.hasEnded ? 2 : -1))
     }
-    if (stream.canMove && !stream.hasEnded) await sleep(lastAttemptMs, undefined, { ref: false })
     stream.shutDown()
   }
 
   const turns = [...feed.listStreams().map((stream) => () => void dismiss(stream)), ...feed.waiters.listDismissals()]
   const start = performance.now()
-  const pacedMs = Math.max(durationMsMax / 2, durationMsMax - moveMsMax)
+  const pacedMs = Math.max(durationMsMax / 2, durationMsMax - requestsMin * attemptMs)
   const perMs = Math.max(readersPerSecondMin / 1000, turns.length / pacedMs)
   const checks = { missed: 0 }
   const timer = setInterval(async () => { checks.missed = await hasPeers() ? 0 : checks.missed + 1 }, peerCheckMs)

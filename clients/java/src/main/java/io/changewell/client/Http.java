@@ -29,6 +29,9 @@ import javax.net.ssl.SSLHandshakeException;
 final class Http {
     /** A node can wait ten seconds until it has the requested revision. */
     private static final Duration HEADERS_MAX = Duration.ofSeconds(20);
+    private static final Duration CONNECT_MAX = Duration.ofSeconds(10);
+    /** In a rush, a handshake can wait long. With only one URL, another attempt would only add work. */
+    private static final Duration ONLY_HANDSHAKE_MAX = Duration.ofSeconds(90);
     private static final String START_MARK = "changewell-start";
 
     final Nodes nodes;
@@ -154,15 +157,21 @@ final class Http {
      * @throws ChangewellException if the connection fails
      */
     Response send(Node node, HttpRequest.Builder request) throws InterruptedException {
-        Response response = sendOnce(tls, node, request, HEADERS_MAX);
-        return renewToken(request, response) ? sendOnce(tls, node, request, HEADERS_MAX) : response;
+        Duration timeout = HEADERS_MAX.minus(CONNECT_MAX).plus(connectMax(node));
+        Response response = sendOnce(tls, node, request, timeout);
+        return renewToken(request, response) ? sendOnce(tls, node, request, timeout) : response;
+    }
+
+    private Duration connectMax(Node node) {
+        boolean isOnlyNode = nodes.configured == 1 && node.clusterId() == null;
+        return mark != null && isOnlyNode && node.scheme().equals("https") ? ONLY_HANDSHAKE_MAX : CONNECT_MAX;
     }
 
     private Response sendOnce(Tls clients, Node node, HttpRequest.Builder request, Duration timeout)
             throws InterruptedException {
         checkCluster(node, timeout);
         CompletableFuture<HttpResponse<Response>> exchange =
-            clients.client(node, mark).sendAsync(request.build(), Response::new);
+            clients.client(node, mark, connectMax(node)).sendAsync(request.build(), Response::new);
         try {
             // Since Java 26, the timeout of a request also covers the body, which never ends for a feed.
             return ofSameCluster(node, exchange.get(timeout.toSeconds(), TimeUnit.SECONDS).body());
@@ -203,7 +212,7 @@ final class Http {
 
     private Response exchange(Node node, HttpRequest.Builder request) throws InterruptedException {
         try {
-            return tls.client(node, mark).send(request.build(), Response::new).body();
+            return tls.client(node, mark, connectMax(node)).send(request.build(), Response::new).body();
         } catch (IOException | IllegalArgumentException error) {
             throw explain(node, Objects.requireNonNullElse(error.getCause(), error));
         }

@@ -24,7 +24,7 @@ import javax.net.ssl.X509TrustManager;
 /** Creates the HTTP client with the configured PEM files. Renewed files are used from the next request on. */
 final class Tls {
     /** @param host empty unless the host needs a {@link HostTrustManager} */
-    private record Use(String host, String mark) {}
+    private record Use(String host, String mark, Duration connectMax) {}
 
     /** All clients without PEM files share the threads of these HttpClients. */
     private static final Map<Use, HttpClient> SHARED = new HashMap<>();
@@ -53,7 +53,7 @@ final class Tls {
 
     private static HttpClient build(SSLContext context, Use use) {
         // With HTTP/2, a dead connection would also be used for the next requests.
-        return HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(Duration.ofSeconds(10))
+        return HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(use.connectMax())
             .sslContext(use.mark() == null ? context : new MarkedContext(context, use.mark())).build();
     }
 
@@ -67,10 +67,10 @@ final class Tls {
      *
      * @param mark see {@link MarkedContext}; can be null
      */
-    synchronized HttpClient client(Node node, String mark) {
+    synchronized HttpClient client(Node node, String mark, Duration connectMax) {
         boolean isSecure = node.scheme().equals("https");
         String host = isSecure && !node.isValidInUri() ? node.host() : "";
-        Use use = new Use(host, isSecure ? mark : null);
+        Use use = new Use(host, isSecure ? mark : null, connectMax);
         try {
             if (ca == null && certificate == null && host.isEmpty()) {
                 if (canShare) return shared(use);
