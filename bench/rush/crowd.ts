@@ -43,7 +43,7 @@ export async function crowd (setup: RushSetup, count: number, etcd: EtcdCells, i
     return list.counts.current
   }
   async function allConnected (): Promise<void> {
-    await until(count, current, 2000)
+    await until(count, current, 4000)
     await until(count, streams, 500)
   }
   const write = (): Promise<unknown> => sendRequest(observer, 'PUT', '/tenants/bench/collections/values/keys/key', { data: Date.now() })

@@ -10,7 +10,7 @@ import { metric, type RushSetup } from './setup.ts'
 /** The output of `clients/go/internal/fleet/delays.go`. */
 type Delays = Record<'deliveries' | 'late' | 'slowestMs' | 'breaks', number>
 
-const writePauseMs = 1000
+const writePauseMs = 4000
 const spreadMsMax = 300_000
 
 /** Restarts three nodes in turn, while replicas follow and confirm writes. Returns the lines of a section. */
@@ -75,7 +75,7 @@ export async function rollingRestart (setup: RushSetup, count: number, idleMs: n
   return [
     '## A rolling restart', '',
     `${count.toLocaleString('en')} replicas know the URLs of three nodes. Each node gets SIGTERM, and the next one follows as soon as it ` +
-      'serves again. Meanwhile, `changewell put --wait` runs with pauses of one second; its time includes the start of the command. ' +
+      'serves again. Meanwhile, `changewell put --wait` runs with pauses of four seconds; its time includes the start of the command. ' +
       `The delay of a change counts from its timestamp. The last row ends after ${spreadMsMax / 1000} seconds at the latest.`, '',
     '| event | seconds | streams of the nodes afterwards | broken feeds | deliveries over a second late | slowest delivery, ms | ' +
       '`put --wait`, median and slowest, s | failed commands |',
