@@ -22,8 +22,8 @@ export interface GoJob {
 }
 
 /**
- * Opens streams, sends changes to all of them, or closes them. `filter` is the query of a stream in Changewell. `resume`
- * is `deliver` after a restart of etcd.
+ * Opens streams, sends changes to all of them, or closes them. `filter` is the query of a stream in Changewell.
+ * `resume` is `deliver` after a restart of etcd.
  */
 export type ReadersJob =
   { operation: 'connect', readers: number, callers: number, filter: string } |

@@ -12,7 +12,7 @@ import { connected, metric, until, type Caller, type RushSetup } from './setup.t
 const pauseMs = 250
 const putMsMax = 30_000
 
-/** Measures how a leader and its other callers fare while thousands of replicas act at once. Returns the lines of a section. */
+/** Measures a leader and its other callers while thousands of replicas act at once. Returns a section. */
 export async function crowd (setup: RushSetup, count: number, etcd: EtcdCells, idleMs: number): Promise<string[]> {
   const { dist, folder, certs, mutualTls, startReplicas } = setup
   const leader = await startChangewellCluster({ dist, folder: join(folder, 'crowd'), mutualTls })

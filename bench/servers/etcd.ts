@@ -31,6 +31,8 @@ export async function startEtcdCluster (folder: string, program: string): Promis
   return await startEtcdMembers({ folder, count: 3, program })
 }
 
+type Running = Target & { child: ChildProcess }
+
 interface MemberOptions {
   folder: string
   count: number
@@ -56,7 +58,7 @@ async function startEtcdMembers (
     })
   }
   const initial = members.map(({ name, peer }) => `${name}=${peer}`).join(',')
-  const start = async ({ name, port, client, peer }: typeof members[number]): Promise<Target & { child: ChildProcess }> => {
+  const start = async ({ name, port, client, peer }: typeof members[number]): Promise<Running> => {
     const child = startChild(program, [
       '--name', name, '--data-dir', `${folder}-${name}`,
       '--listen-client-urls', client, '--advertise-client-urls', client,

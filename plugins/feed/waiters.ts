@@ -74,7 +74,7 @@ export class Waiters {
     return this.#closed || reply.raw.destroyed || this.#dismissed.has(reply)
   }
 
-  /** Returns a function for each long poll that ends it with its connection, so that the next can reach another node. */
+  /** Returns a function for each long poll that ends it with its connection, so the next can reach another node. */
   listDismissals (): Array<() => void> {
     return [...this.#waiters].map(({ reply, wake }) => () => {
       if (reply.sent) return

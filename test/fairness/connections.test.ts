@@ -34,7 +34,7 @@ test('serves another caller and the probes while one caller holds all connection
   while (held.length < connectionsMax) held.push(await ask(t, node, 'greedy'))
   t.strictSame(new Set(held.map(({ status }) => status)), new Set([200]))
   const refused = await ask(t, node, 'greedy')
-  t.match(refused.text, /^HTTP\/1.1 429 .*SHARE_EXCEEDED.*CHANGEWELL_CONNECTIONS_MAX|^HTTP\/1.1 429 .*CONNECTIONS_MAX.*SHARE_EXCEEDED/s)
+  t.match(refused.text, /^HTTP\/1.1 429 .*SHARE_EXCEEDED.*CHANGEWELL_CONNECTIONS_MAX/s)
   await waitFor(() => refused.socket.closed, 'the end of the refused connection')
   t.equal((await ask(t, node, 'modest')).status, 200)
   t.equal((await ask(t, node, 'greedy', '/livez')).status, 200)

@@ -284,7 +284,8 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     reply.raw.writeHead(200, reply.getHeaders() as Record<string, string>)
     reply.raw.flushHeaders()
     const hold = (bytes: number): () => void => app.responses.hold(owner, bytes)
-    const stream = { response: reply.raw, source, view, framing, since, isFinite, canMove: move !== undefined, hold, trial }
+    const canMove = move !== undefined
+    const stream = { response: reply.raw, source, view, framing, since, isFinite, canMove, hold, trial }
     if (request.method === 'HEAD') reply.raw.end()
     else feed.openStream(owner, stream, trackConsumer(request, isFinite))
     return reply
