@@ -9,7 +9,7 @@ import { previousBuild, version1Build, version2Build } from './releases.ts'
 
 /** The lists run in parallel. Each tool has one list, because Maven does not lock its cache. */
 const ecosystem = [
-  [version2Build, version1Build, nodeFrameworks, nodeFlagd, commonJsTools, pythonFlagd],
+  [previousBuild, version2Build, version1Build, nodeFrameworks, nodeFlagd, commonJsTools, pythonFlagd],
   [nimbusJars, springConsulJars, micronautJars, mavenRepository, ...Object.values(springBootJars)],
   [goLibraries, consulPrograms, goFlagd],
 ]
