@@ -351,6 +351,7 @@ const knownHooks: Array<[hook: string, reason: string]> = [
   ['auth onRequest', 'the template has passed the check of the Host header'],
   ['@fastify/under-pressure onRequest', 'rejects nothing'],
   ['fairness onSend', 'the fast path sends no large responses, and takes no turns'],
+  ['fairness onRequest', 'the first request of the connection has already claimed its place'],
   ['fairness preParsing', 'the body arrives with the head, and then counts as a pending write'],
   ['fairness preHandler', 'the fast path counts no body'],
   ['fairness onSend', 'the fast path counts no body'],
