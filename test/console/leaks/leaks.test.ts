@@ -23,7 +23,7 @@ const label = 'h5labeld2f9g6b3'
 /** A new command must appear in this list, or in the test. */
 const commandsWithoutValues = [
   'status', 'slow', 'settings', 'login', 'logout', 'whoami', 'issuers', 'member', 'certs', 'auth', 'tokens', 'rules', 'checks',
-  'leases', 'du', 'lock', 'elect', 'docs', 'completion', 'help', 'protect', 'unprotect', 'freeze', 'unfreeze',
+  'leases', 'du', 'lock', 'elect', 'docs', 'completion', 'help', 'protect', 'unprotect', 'freeze', 'unfreeze', 'demo',
 ]
 
 /** These see only the requests and the disks that the test searches. */
