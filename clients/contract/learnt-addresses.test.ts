@@ -123,7 +123,9 @@ testWriters('follows no redirect, from a configured URL or from a learnt address
   const setup = await moveToLearntAddress(t, adapter)
   const { configured, learnt, replica } = setup
   const elsewhere = await FaultProxy.open(t, setup.node.url)
-  configured.fault = learnt.fault = (exchange) => respond(307, '', { location: elsewhere.url + exchange.request.url })(exchange)
+  // A request can still arrive when this proxy has closed, and has no URL.
+  const { url } = elsewhere
+  configured.fault = learnt.fault = (exchange) => respond(307, '', { location: url + exchange.request.url })(exchange)
   learnt.disconnect()
   await t.rejects(put(replica, 'lost'), { code: /^(INVALID_RESPONSE|OUTCOME_UNKNOWN)$/ })
   await waitFor(async () => (await replica.status()).problem?.code === 'INVALID_RESPONSE', 'the problem in the status', 60)
@@ -133,6 +135,8 @@ testWriters('follows no redirect, from a configured URL or from a learnt address
 testWriters('keeps no learnt address in the copy on disk', async (t, adapter) => {
   const { learnt, options, replica } = await moveToLearntAddress(t, adapter)
   await replica.close()
+  // On a busy machine, the goodbye can still be on its way.
+  learnt.disconnect()
   learnt.requests.length = 0
   const reopened = await adapter.open(t, options)
   await t.rejects(put(reopened, 'lost', 3000), { code: /^(UNREACHABLE|OUTCOME_UNKNOWN)$/ })
