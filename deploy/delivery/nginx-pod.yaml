@@ -12,7 +12,7 @@ spec:
   securityContext: { runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001 }
   initContainers:
     - name: first-sync
-      image: changewell:0.4.0
+      image: changewell:0.5.0
       args: [sync, acme/production/nginx, /etc/nginx/conf.d, --cache, /cache, --once]
       env: &env
         - { name: CHANGEWELL_URL, value: 'http://changewell.changewell:9000' }
@@ -31,7 +31,7 @@ spec:
         - { name: tmp, mountPath: /tmp }
     - name: sync
       # For --check 'nginx -t', use an image that contains both programs.
-      image: changewell:0.4.0
+      image: changewell:0.5.0
       args: [sync, acme/production/nginx, /etc/nginx/conf.d, --cache, /cache, --exec, 'kill -HUP "$(cat /tmp/nginx.pid)"']
       env: *env
       volumeMounts: *mounts
