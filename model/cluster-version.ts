@@ -18,6 +18,7 @@ export const supportedClusterVersion = 5
 function versionFor (draft: CommandDraft): number {
   // Only `VersionRaiser` can raise the version, because it does not pass this check.
   if (draft.kind === 'cluster-version') return draft.version
+  if (draft.kind === 'write' && draft.mark?.deletes === true) return 5
   if (draft.kind === 'guard' || (draft.kind === 'write' && concernsGuards(draft))) return 4
   if (storesPeople(draft) || storesMark(draft)) return 4
   if (draft.kind === 'proposal-erase') return 4

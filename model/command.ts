@@ -378,7 +378,7 @@ function readAttribution (from: BinaryReader): Attributed {
   if ((flags & proposalFlags.isBlind) !== 0) fields.isBlind = true
   if ((flags & proposalFlags.mark) !== 0) {
     fields.mark = JSON.parse(from.bytes().toString()) as MarkChange
-    assertKnownFields(fields.mark, { tenant: 1, kind: 1, ifVersion: 1, content: 1 })
+    assertKnownFields(fields.mark, { tenant: 1, kind: 1, ifVersion: 1, content: 1, deletes: 1 })
   }
   return fields
 }

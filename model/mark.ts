@@ -4,7 +4,7 @@
 export const markKinds = ['git', 'folder'] as const
 
 export interface MarkName {
-  /** A name, because the mark also remembers a tenant that was deleted, or that a rollout has not created yet. */
+  /** A name, because a rollout may not have created the tenant yet. */
   tenant: string
   kind: typeof markKinds[number]
 }
@@ -15,6 +15,8 @@ export interface MarkChange extends MarkName {
   ifVersion: number
   /** Base64. Only the command line interprets it. */
   content: string
+  /** Deletes the mark instead, whatever its version. Needs cluster version 5. */
+  deletes?: true
 }
 
 /** A request has the content in parts, because the length of its strings is limited. */
@@ -37,6 +39,15 @@ export interface MarkRecord extends MarkName {
   /** The identity for whose share the mark counts. */
   owner: string
   contentBytes: number
+  /** Since cluster version 5: the id of the tenant that the mark belongs to, or a member of `noTenantId`. */
+  tenantId?: number
+}
+
+export const noTenantId = {
+  /** The name was free when the mark was set. */
+  notCreated: 0,
+  /** The tenant had lost the name before cluster version 5. */
+  unknown: -1,
 }
 
 /** The state machine uses these limits, so a change needs a new cluster version. */

@@ -21,7 +21,10 @@ export interface Operation {
   recursive?: boolean
   /** For tenant-create: the tenant is a ring. Needs cluster version 3. */
   ring?: true
-  /** For collection-create: the deleted collections whose history the new collection continues, newest first. */
+  /**
+   * For collection-create: the deleted collections whose history the new collection continues, newest first. For
+   * tenant-create: the deleted tenant that it restores, with the collection 0.
+   */
   continues?: CollectionIds[]
   promotedFrom?: PromotionSource
   /** For a put: the key is deleted after this time. */

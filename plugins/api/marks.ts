@@ -3,7 +3,7 @@ import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../lib/schema-type.ts'
 import { assertClusterVersion } from '../../model/cluster-version.ts'
-import { joinParts, markKinds, markLimits, markPartBytes } from '../../model/mark.ts'
+import { joinParts, markKinds, markLimits, markPartBytes, type MarkChange } from '../../model/mark.ts'
 import { validateReference, validateTenantName } from '../../model/names.ts'
 import { readMark } from '../../storage/read/marks.ts'
 import { checkFault } from '../http/checks.ts'
@@ -54,7 +54,9 @@ async function marks (instance: FastifyInstance): Promise<void> {
       response: {
         200: Type.Object({
           version,
-          content: Type.Union([Type.String(), Type.Null()], { description: 'Null if there is no mark.' }),
+          content: Type.Union([Type.String(), Type.Null()], {
+            description: 'Null if there is no mark. Empty if the tenant of the mark was deleted or renamed, and the name is still free.',
+          }),
           revision: Type.Integer({ minimum: 0, description: 'The current revision.' }),
         }, { examples: [{ version: 0, content: null, revision: 1042 }] }),
         ...problems,
@@ -64,7 +66,7 @@ async function marks (instance: FastifyInstance): Promise<void> {
     await raft.readBarrier()
     const name = { tenant: nameOf(request.params.tenant), kind: request.params.kind }
     app.access.of(request).assert('read', name.tenant)
-    return { revision: database.revision, ...await readMark(database.store, name) }
+    return { revision: database.revision, ...await readMark(database, name) }
   })
 
   app.put('/tenants/:tenant/marks/:kind', {
@@ -86,6 +88,26 @@ async function marks (instance: FastifyInstance): Promise<void> {
     const mark = joinParts({ tenant: nameOf(tenant), kind, ...body })
     await app.write(request, reply, { then: [], mark }, () => null)
     return { version: body.ifVersion + 1 }
+  })
+
+  app.delete('/tenants/:tenant/marks/:kind', {
+    config: { role: 'write', tenant: 'path' },
+    schema: {
+      operationId: 'deleteMark',
+      summary: 'Delete a mark',
+      description: 'Also deletes the mark of an earlier tenant with this name. Succeeds if there is no mark. Requires cluster version 5.',
+      tags: ['changes'],
+      params,
+      querystring,
+      response: { 200: Type.Object({ version }, { examples: [{ version: 0 }] }), ...problems },
+    },
+  }, async (request, reply) => {
+    const { tenant, kind } = request.params
+    await raft.readBarrier()
+    assertClusterVersion(database, 5)
+    const mark: MarkChange = { tenant: nameOf(tenant), kind, ifVersion: 0, content: '', deletes: true }
+    await app.write(request, reply, { then: [], mark }, () => null)
+    return { version: 0 }
   })
 
   /** @throws Problem INVALID_FIELD, CLUSTER_VERSION_TOO_LOW, TENANT_NOT_FOUND */

@@ -8,6 +8,7 @@ import { type AppliedConfiguration, encodeConfiguration, formatOf } from '../row
 import { metaKeys, nodeRowKey } from '../rows/keys.ts'
 import { reconfiguredNodes, leavingNode, updatedNode, type NodeRecord } from './nodes.ts'
 import { changeGuards } from './guard-change.ts'
+import { assignMarks } from './marks.ts'
 import { eraseProposal } from './proposal-erasure.ts'
 import { settingsHash } from './settings-hash.ts'
 import { firstClusterVersion } from '../../model/cluster-version.ts'
@@ -112,6 +113,7 @@ export class Cluster {
       case 'cluster-version': {
         // A leader can propose the same version twice.
         if (command.version <= this.version) return
+        if (this.version < 5 && command.version >= 5) assignMarks(workspace)
         this.#tentative.state.version = command.version
         workspace.put('meta', metaKeys.format, Buffer.from(String(formatOf(command.version))))
         return workspace.put('meta', metaKeys.clusterVersion, Buffer.from(String(command.version)))

@@ -10,7 +10,7 @@ import { advanceClocks } from '../rows/meta.ts'
 import { decodeRequest, encodeRequest, isTemporaryRejection, type StoredRequest } from '../rows/outcomes.ts'
 import type { Cluster } from './cluster.ts'
 import { executeExpiry, neededKeys } from './expiry.ts'
-import { replaceMark } from './marks.ts'
+import { passMarksOn, replaceMark } from './marks.ts'
 import { abortOverlapping, executeStep } from './proposal-step.ts'
 import { forget, trim, trimTenants } from './retention.ts'
 import { MissingRows, type Workspace } from './workspace.ts'
@@ -140,6 +140,7 @@ function outcomeOfWrite (workspace: Workspace, command: WriteCommand): Outcome {
   return toOutcome(workspace, () => {
     if (mark !== undefined) replaceMark(workspace, command, mark)
     const result = step === undefined ? executeWrite(workspace, command) : executeStep(workspace, command, step)
+    passMarksOn(workspace, command, result.branch)
     if (repair === undefined || result.branch === 'else') return result
     const { revision } = workspace.position
     abortOverlapping(workspace, command)

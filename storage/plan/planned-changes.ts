@@ -76,8 +76,8 @@ export class PlannedChanges {
   }
 
   /** Creates a deleted tenant again. */
-  createTenant (tenant: string, { ring }: TenantNode): void {
-    this.add({ type: 'tenant-create', tenant, ...ring && { ring } })
+  createTenant (tenant: string, { id, ring }: TenantNode): void {
+    this.add({ type: 'tenant-create', tenant, ...ring && { ring }, continues: [{ tenant: id, collection: 0 }] })
   }
 
   /**

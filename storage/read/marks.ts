@@ -1,5 +1,6 @@
 import type { MarkName, MarkRecord } from '../../model/mark.ts'
-import { markContentKey, markRecordKey, markRecordRows, Marks } from '../rows/marks.ts'
+import type { Catalog } from '../rows/catalog.ts'
+import { isLeftBehind, markContentKey, markRecordKey, markRecordRows, Marks } from '../rows/marks.ts'
 import type { View } from '../rows/store.ts'
 
 export async function readMarks (view: Pick<View, 'scanChunks'>): Promise<Marks> {
@@ -13,12 +14,17 @@ export async function readMarks (view: Pick<View, 'scanChunks'>): Promise<Marks>
   return marks
 }
 
-/** A write between the two reads gives an outdated version, which the next write of the caller detects. */
+/**
+ * Returns no mark of an earlier tenant with the name. While the name is free, an empty content tells that there was one.
+ * A write between the two reads gives an outdated version, which the next write of the caller detects.
+ */
 export async function readMark (
-  view: Pick<View, 'get'>, name: MarkName
+  { store, catalog }: { store: Pick<View, 'get'>, catalog: Catalog }, name: MarkName
 ): Promise<{ version: number, content: string | null }> {
-  const record = await view.get('catalog', markRecordKey(name))
-  if (record === null) return { version: 0, content: null }
-  const { version } = JSON.parse(record.toString()) as MarkRecord
-  return { version, content: (await view.get('catalog', markContentKey(name)))?.toString() ?? null }
+  const row = await store.get('catalog', markRecordKey(name))
+  if (row === null) return { version: 0, content: null }
+  const record = JSON.parse(row.toString()) as MarkRecord
+  if (isLeftBehind(record, catalog)) return { version: 0, content: catalog.tenantByName(name.tenant) === null ? '' : null }
+  const content = await store.get('catalog', markContentKey(name))
+  return { version: record.version, content: content?.toString() ?? null }
 }

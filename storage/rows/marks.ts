@@ -1,4 +1,5 @@
-import { markLimits, type MarkName, type MarkRecord } from '../../model/mark.ts'
+import { markLimits, noTenantId, type MarkName, type MarkRecord } from '../../model/mark.ts'
+import type { Catalog } from './catalog.ts'
 import { prefixRange } from './keys.ts'
 import { Tally } from './tally.ts'
 
@@ -46,4 +47,9 @@ export class Marks {
 
 export function bytesOfMark ({ contentBytes }: MarkRecord): number {
   return markLimits.recordBytes + contentBytes
+}
+
+/** Returns true if the mark belongs to a tenant that does not have its name now. Such a mark counts as missing. */
+export function isLeftBehind ({ tenant, tenantId }: MarkRecord, catalog: Catalog): boolean {
+  return tenantId !== undefined && tenantId !== (catalog.tenantByName(tenant)?.id ?? noTenantId.notCreated)
 }

@@ -80,6 +80,7 @@ export const greedyCases: Record<string, GreedyCase> = {
   'POST /proposals/:id/withdraw': each((at) => ({ path: `/proposals/${at + 2}/withdraw`, body: {} })),
   'PUT /tenants/:tenant/freeze': send(`${tenant}/freeze`, { reason: 'x'.repeat(250) }),
   'PUT /tenants/:tenant/marks/:kind': each((at) => ({ path: `${tenant}%2Fm${at}/marks/git`, body: { ifVersion: 0, parts: Array(8).fill('A'.repeat(60_000)) } })),
+  'DELETE /tenants/:tenant/marks/:kind': each((at) => ({ path: `${tenant}%2Fm${at}/marks/folder` })),
   'GET /tenants/:tenant/marks/:kind': get(`${tenant}%2Fm0/marks/git`),
   'GET /protections': get('/protections'),
   'DELETE /tenants/:tenant/freeze': get(`${tenant}/freeze`),

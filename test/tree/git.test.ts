@@ -236,9 +236,18 @@ t.test('fails for a deleted tenant and for an unreadable mark, until the caller 
   t.equal((await cw(['tenants', 'delete', tenant, '--yes'])).code, 0)
   const clone = repository.commit({})
   matches(t, await job(clone), { code: 1, stderr: containing(`add: --overwrite ${tenant}\n`) })
-  await node.put(`/tenants/${encodeURIComponent(tenant)}/marks/git`, { ifVersion: 1, parts: ['AAAA'] }, admin)
+  await node.put(`/tenants/${encodeURIComponent(tenant)}/marks/git`, { ifVersion: 0, parts: ['AAAA'] }, admin)
   matches(t, await job(clone), { code: 1, stderr: containing('has an unknown format') })
   t.equal((await job(clone, `--overwrite ${tenant}`)).code, 0)
+  t.equal(await read('workers'), 4)
+})
+
+t.test('does not compare the folder of a new tenant with the mark of an earlier one', async (t) => {
+  const { tenant, repository, first, cw, job, read } = await setUp(t)
+  await job(repository.commit(web({ workers: 8 })))
+  t.equal((await cw(['tenants', 'rename', tenant, `${tenant}-old`])).code, 0)
+  await write({ type: 'tenant-create', tenant })
+  matches(t, await job(first), { code: 0, stderr: '' })
   t.equal(await read('workers'), 4)
 })
 

@@ -7,6 +7,9 @@ const { node, admin, ann, bob, create, valueOf, write } = await startTeam(t)
 
 const pathOf = (tenant: string): string => `/tenants/${encodeURIComponent(tenant)}/marks/git`
 
+const missing = { version: 0, content: null }
+const gone = { version: 0, content: '' }
+
 async function markOf (tenant: string): Promise<object> {
   const { version, content } = (await node.get(pathOf(tenant), admin)).body
   return { version, content }
@@ -35,6 +38,49 @@ t.test('replaces the mark of a proposal only with its approval', async (t) => {
   t.strictSame([await markOf('acme'), await valueOf('acme/production', 'B')], [{ version: 2, content: 'C' }, undefined])
 })
 
+/** Creates a tenant together with its mark. */
+async function createMarked (tenant: string): Promise<object> {
+  const mark = { tenant, kind: 'git', ifVersion: 0, parts: ['AAAA'] }
+  await node.post('/imports', { changes: [{ type: 'tenant-create', tenant }], mark }, admin)
+  return { version: 1, content: 'AAAA' }
+}
+
+t.test('hides the mark of a renamed tenant, also from the next holder of the name, until it returns', async (t) => {
+  const own = await createMarked('shop')
+  await node.put('/tenants/shop', { name: 'store' }, admin)
+  t.strictSame([await markOf('shop'), await markOf('store')], [gone, missing])
+  await write({ type: 'tenant-create', tenant: 'shop' })
+  t.strictSame(await markOf('shop'), missing)
+  matches(t, await node.put(pathOf('shop'), { ifVersion: 1, parts: [] }, admin), { body: { code: 'MARK_CHANGED' } })
+  await write({ type: 'tenant-delete', tenant: 'shop' })
+  await node.put('/tenants/store', { name: 'shop' }, admin)
+  t.strictSame(await markOf('shop'), own)
+})
+
+t.test('returns a mark with the undo of the deletion of its own tenant only', async (t) => {
+  const remove = async (): Promise<number> => (
+    (await node.post('/imports', { changes: [{ type: 'tenant-delete', tenant: 'lab' }] }, admin)).body.revision)
+  const undo = async (revision: number) => t.equal((await node.post(`/changes/${revision}/undo`, {}, admin)).status, 200)
+  const own = await createMarked('lab')
+  const first = await remove()
+  t.strictSame(await markOf('lab'), gone)
+  await write({ type: 'tenant-create', tenant: 'lab' })
+  await undo(await remove())
+  t.strictSame(await markOf('lab'), missing)
+  await remove()
+  await undo(first)
+  t.strictSame(await markOf('lab'), own)
+})
+
+t.test('deletes a mark, also that of a deleted tenant', async (t) => {
+  await Promise.all(['kept', 'left'].map(createMarked))
+  await write({ type: 'tenant-delete', tenant: 'left' })
+  for (const tenant of ['kept', 'left', 'never']) {
+    t.equal((await node.delete(pathOf(tenant), admin)).status, 200)
+    t.strictSame(await markOf(tenant), missing)
+  }
+})
+
 t.test('gives each caller a share, and makes room with its marks of missing tenants', async (t) => {
   const greedy = await create('greedy', { write: ['greedy'] })
   const body = { ifVersion: 0, parts: Array(markLimits.contentBytes / markPartBytes).fill('A'.repeat(markPartBytes)) }
@@ -49,7 +95,7 @@ t.test('gives each caller a share, and makes room with its marks of missing tena
 
   await write(...names.slice(1, 4).map((tenant) => ({ type: 'tenant-delete', tenant })))
   t.equal((await node.put(pathOf(names[count]!), body, greedy)).status, 200)
-  const versions = await Promise.all(names.slice(0, 4)
-    .map(async (name) => (await node.get(pathOf(name), admin)).body.version))
-  t.strictSame(versions, [2, 0, 0, 1])
+  const [kept, ...deleted] = await Promise.all(names.slice(0, 4).map(markOf))
+  matches(t, kept, { version: 2 })
+  t.strictSame(deleted, [missing, missing, gone])
 })

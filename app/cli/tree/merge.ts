@@ -133,6 +133,12 @@ export class Merge {
   }
 }
 
+/** Stands in for the mark of a deleted or renamed tenant. With these entries, creating it again is a conflict. */
+export function entriesOfGoneTenant ({ top, tree }: Folder): Map<string, MarkEntry> {
+  const item = { tenant: top }
+  return new Map([[keyOf(item), [hashIn(tree, item)]]])
+}
+
 /** Returns true if a value of `--overwrite` names an item or one of its containers. */
 export function isNamed (item: ItemName, name: string): boolean {
   return isWithin(nameOf(item.tenant, item.collection, item.key), name) || subjectOf(item) === name

@@ -78,7 +78,7 @@ const erasure = fc.nat({ max: 2 }).map((age): Plan[] => [
 /** Starts a proposal that replaces a mark, or that fails because of it. */
 const marked = fc.tuple(start, fc.constantFrom('b', 'missing'), fc.base64String(), fc.boolean())
   .map(([plan, tenant, content, isOutdated]): Plan[] => [async () => version4, async (database) => {
-    const { version } = await readMark(database.store, { tenant, kind: 'git' })
+    const { version } = await readMark(database, { tenant, kind: 'git' })
     return { ...await plan(database), mark: { tenant, kind: 'git', ifVersion: version + Number(isOutdated), content } } as WriteDraft
   }])
 

@@ -14,7 +14,7 @@ import { subjectOf, type CheckedPlan } from '../../tree/describe-plan.ts'
 import { assertNestable } from '../../tree/assert-nestable.ts'
 import { findDroppedFields } from '../../tree/dropped-fields.ts'
 import { deletionDoubt, ignoredWarnings, placeDoubt } from '../../tree/doubts.ts'
-import { isNamed, Merge } from '../../tree/merge.ts'
+import { entriesOfGoneTenant, isNamed, Merge } from '../../tree/merge.ts'
 import { addAuthors, assertNoConflicts } from './held.ts'
 import { fetchMark, markingOf, type Marking, type MarkOptions } from './marking.ts'
 import { comparePending, listPending, type Pending } from './pending.ts'
@@ -114,8 +114,10 @@ async function compare (
   // `tenant` can be an id.
   const [top = tenant] = current.keys()
   const { folder, checkout } = await sourceFor(top)
-  const marking = stored && markingOf(stored, top, checkout, options)
-  const merge = new Merge(folder, current, marking?.entries ?? null, options.overwrite ?? [])
+  const isGone = current.size === 0 && stored?.content === ''
+  const marking = stored && markingOf(isGone ? { ...stored, content: null } : stored, top, checkout, options)
+  const entries = isGone ? entriesOfGoneTenant(folder) : marking?.entries ?? null
+  const merge = new Merge(folder, current, entries, options.overwrite ?? [])
   const deletes = options.delete === true
   const parents = current.size === 0 ? await missingParents(send, top) : []
   const pending: Pending[] = []
