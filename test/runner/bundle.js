@@ -10,7 +10,7 @@ const outputs = join(project, '.cache/tests')
 export const output = join(outputs, String(process.pid))
 
 /** Tap has a bundle of its own, because it recognizes its stack frames by this folder. */
-const tapBundle = join(output, 'node_modules/@tapjs/bundle/index.mjs')
+export const tapBundle = join(output, 'node_modules/@tapjs/bundle/index.mjs')
 
 /**
  * Almost every test file loads these packages, which have hundreds of modules. The bundles contain them and their

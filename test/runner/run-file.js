@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { output, project } from './bundle.js'
+import { output, project, tapBundle } from './bundle.js'
 import { environmentOf, v8Options } from './environment.js'
 import { withSourceLocations } from './source-locations.js'
 import { suiteOf } from './suites.js'
@@ -29,7 +29,8 @@ export async function runFile (file, job, { grep, seed, coverage }) {
   const env = { ...environmentOf(suite), TAP_TIMEOUT: fileSeconds, TAP_GREP: grep, TEST_JOB: job, TEST_SEED: seed }
   // The processes that a test starts inherit this variable.
   if (coverage) env.NODE_V8_COVERAGE = join(output, 'coverage')
-  const child = spawn('sh', ['-c', timed, 'sh', process.execPath, ...v8Options, join(output, file.replace(/\.ts$/, '.js'))], {
+  const scripts = [join(project, 'test/runner/start.js'), tapBundle, join(output, file.replace(/\.ts$/, '.js'))]
+  const child = spawn('sh', ['-c', timed, 'sh', process.execPath, ...v8Options, ...scripts], {
     cwd: project,
     env,
     stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
@@ -42,12 +43,14 @@ export async function runFile (file, job, { grep, seed, coverage }) {
   child.once('exit', () => endGroup(child.pid))
   const [[code, signal], results, errors, times] = await Promise.all([once(child, 'close'), ...child.stdio.slice(1).map(text)])
   const counts = countsOf(results)
-  const hasForbiddenSkip = suite === 'quick' && grep === undefined && counts.skip > 0
-  const isOk = code === 0 && counts.fail === 0 && counts.total > 0 && !hasForbiddenSkip
+  const problems = problemsOf(results, counts)
+  if (suite === 'quick' && grep === undefined && counts.skip > 0) {
+    problems.push('`npm test` must skip nothing. Add this file to test/runner/suites.js.')
+  }
+  const isOk = code === 0 && counts.fail === 0 && problems.length === 0
   // A process that crashed may not have reported its failure.
   if (!isOk && counts.fail === 0) counts.fail = 1
-  const advice = hasForbiddenSkip ? '`npm test` must skip nothing. Add this file to test/runner/suites.js.\n' : ''
-  const log = `${results}${errors}${advice}exit status: ${signal ?? code}\n`
+  const log = results + errors + [...problems, `exit status: ${signal ?? code}\n`].join('\n')
   return {
     file,
     isOk,
@@ -57,6 +60,20 @@ export async function runFile (file, job, { grep, seed, coverage }) {
     log: isOk ? log : withSourceLocations(log, project),
     skipReasons: [...results.matchAll(/^ *ok .* # SKIP (.+?)(?: # time=.*)?$/gm)].map(([, reason]) => reason),
   }
+}
+
+/** Describes the tests that tap accepts although they cannot fail. */
+function problemsOf (results, counts) {
+  const namesOf = (pattern) => [...results.matchAll(pattern)].map(([, name]) => name)
+  const empty = namesOf(/^ +1\.\.0\n(?: *(?:#.*)?\n)* *ok \d+ - (.*?)(?: # time=.*)?$/gm)
+  const unfinished = namesOf(/^ *(?:not )?ok \d+ - (.*) # TODO/gm)
+  const ignored = namesOf(/^ *not ok \d+ - (.*) # SKIP/gm)
+  return [
+    ...empty.map((name) => `The test "${name}" has no assertion. Check its result with an assertion of its own t, such as t.equal.`),
+    ...unfinished.map((name) => `The test "${name}" is a todo, so it cannot fail. Finish it, or delete it.`),
+    ...ignored.map((name) => `The assertion "${name}" has failed. Remove its option skip.`),
+    ...counts.total === 0 ? ['The file has reported no assertion.'] : [],
+  ]
 }
 
 /** Adds up the output of `times`: "0m0.01s 0m0.00s 1m2.50s 0m3.10s" */

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { test, type Test } from 'tap'
+import { containing } from '../support/matches.ts'
 import { project } from '../support/project.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
@@ -60,4 +61,56 @@ test('refuses a misspelled path beside a valid one, and an invalid seed', async 
   const { run } = projectWith(t, { good: 't.pass()' })
   t.match(run('node test/run.js test/good.test.ts test/god').stderr, 'There are no tests in test/god.')
   t.match(run('node test/run.js --seed x').stderr, 'The seed must be an integer')
+})
+
+const pause = 'await new Promise((resolve) => setTimeout(resolve, 50))'
+const passing = "await t.test('first', async (t) => t.pass())"
+/** Like a node, the timer keeps the process alive until the teardown. */
+const withTeardown = `const timer = setInterval(() => {}, 1000); t.teardown(() => clearInterval(timer)); ${passing}; ${pause}`
+const afterEnd = (code: string) => `t.teardown(() => { setTimeout(() => { ${code} }, 50) }); ${passing}`
+
+/** Each file must fail. The second text is a part of its report. */
+const badFiles: Record<string, [code: string, report: string]> = {
+  'top-level-throw': [`${passing}; throw new Error('bad')`, 'not ok 2 - bad'],
+  'throw-with-teardown': [`${withTeardown}; throw new Error('bad')`, 'not ok 2 - bad'],
+  'throw-during-test': [`${withTeardown}; t.test('second', async (t) => { ${pause}; t.pass() }); throw new Error('bad')`, '- bad'],
+  'late-test': [`${withTeardown}; t.test('late', async (t) => t.fail('bad'))`, 'not ok 1 - bad'],
+  'late-root-assertion': [`${withTeardown}; t.fail('bad')`, 'not ok 2 - bad'],
+  'endless-await': [`t.teardown(() => {}); ${passing}; await new Promise(() => {})`, 'has not run to its last line'],
+  'endless-test': [`${passing}; t.test('second', (t) => { t.pass(); return new Promise(() => {}) })`, 'test unfinished'],
+  'endless-teardown': [`t.teardown(() => new Promise(() => {})); ${passing}`, 'test unfinished'],
+  'root-teardown': [`t.teardown(async () => { ${pause}; throw new Error('bad') }); ${passing}`, 'bad'],
+  'test-teardown': [`t.test('a', async (t) => { t.teardown(async () => { ${pause}; throw new Error('bad') }); t.pass() })`, 'bad'],
+  'top-level-exit': [`${passing}; process.exit(0)`, 'has not run to its last line'],
+  'exit-in-test': [`t.test('a', async (t) => { t.pass(); ${pause}; process.exit(0) })`, 'test unfinished'],
+  rejection: [`t.test('a', async (t) => { t.pass(); Promise.reject(new Error('bad')); ${pause} })`, 'not ok 2 - bad'],
+  'rejection-after-end': [afterEnd("Promise.reject(new Error('bad'))"), 'Error: bad'],
+  'throw-after-end': [afterEnd("throw new Error('bad')"), 'Error: bad'],
+  'test-after-end': [afterEnd("t.test('late', async (t) => t.pass())"), 'subtest after parent test end'],
+  'late-assertion': ["t.test('a', async (t) => { t.pass(); setTimeout(() => t.fail(), 50) })", 'assertion after Promise resolution'],
+  'no-test': ['', 'The file has reported no assertion.'],
+  'empty-test': [`${passing}; t.test('empty', async () => {})`, 'The test "empty" has no assertion.'],
+  'empty-subtest': ["t.test('a', async (t) => { t.pass(); await t.test('empty', async () => {}) })", 'The test "empty" has no'],
+  'empty-parallel-test': [`t.jobs = 2; ${passing}; t.test('empty', async (t) => t.comment('a'))`, 'The test "empty" has no'],
+  todo: [`${passing}; t.test('later', { todo: true }, async (t) => t.fail())`, 'The test "later" is a todo'],
+  'skipped-failure': ["t.pass(); t.fail('bad', { skip: true })", 'The assertion "bad" has failed.'],
+}
+
+test('fails each file that hides a failure or cannot fail, and says why', async (t) => {
+  const { run } = projectWith(t, Object.fromEntries(Object.entries(badFiles).map(([name, [code]]) => [name, code])))
+  const { status, stdout } = run('node test/run.js')
+  t.equal(status, 1)
+  const reports = stdout.split('\nFailures:\n')[0]!.split(/^(?=(?:ok|FAILED) \d+\/)/m)
+  for (const [name, [, expected]] of Object.entries(badFiles)) {
+    const report = reports.find((each) => each.includes(` test/${name}.test.ts (`))
+    t.match(report, /^FAILED/, name)
+    t.match(report, containing(expected), name)
+  }
+})
+
+test('runs the teardown of a file after its last test, even after a pause at the top level', async (t) => {
+  const { run } = projectWith(t, {
+    late: `${withTeardown}; let isOpen = true; t.teardown(() => { isOpen = false }); ${pause}; t.test('b', async (t) => t.ok(isOpen))`,
+  })
+  t.match(run('node test/run.js').stdout, /\n2 passed, 0 failed\n$/)
 })
