@@ -29,5 +29,5 @@ test('stops the node when its terminal is closed', async (t) => {
   const pid = Number(readFileSync(pidFile, 'utf8'))
   t.teardown(() => { if (isRunning(pid)) process.kill(pid, 'SIGKILL') })
   terminal.kill('SIGKILL')
-  await waitFor(() => !isRunning(pid), 'the node to stop', 60)
+  await t.resolves(waitFor(() => !isRunning(pid), 'the node to stop', 60))
 })

@@ -77,7 +77,7 @@ test('stops the nodes if the command is killed', async (t) => {
   const pids = pidsIn(dir)
   child.kill('SIGKILL')
   await ended
-  await waitFor(() => !pids.some(isRunning), 'the nodes to stop', 120)
+  await t.resolves(waitFor(() => !pids.some(isRunning), 'the nodes to stop', 120))
 })
 
 test('killing the command also stops a node that is still starting', async (t) => {

@@ -87,7 +87,7 @@ test('keeps streams open when a reloaded policy has the same rights', async (t) 
   write('policy', JSON.stringify(policy, null, 2))
   await client.app.access.reload()
   const { body } = await client.post('/changes', { tenant: 'acme', data: 1 }, all)
-  await waitFor(() => reader.revisions.includes(body.revision), 'the change on the stream')
+  await t.resolves(waitFor(() => reader.revisions.includes(body.revision), 'the change on the stream'))
 })
 
 test('ends the stream of a stalled reader when the rights of the reader change', async (t) => {

@@ -96,7 +96,7 @@ t.test('explains a full disk and leaves no files', async (t) => {
   const file = join(tempDir(t), 'file.backup')
   matches(t, await run(t, ['backup', '--url', node.url, file]), { code: 0 })
   const disk = await smallDisk(t)
-  if (!disk.isReal) return t.comment('skipped: requires permission to mount a tmpfs')
+  if (!disk.isReal) return void t.pass('skipped', { skip: 'requires permission to mount a tmpfs' })
   const reason = (path: string): object => ({ code: 1, stdout: '', stderr: containing(`no disk space left for ${path}. Free some space`) })
   disk.fill()
   const [copy, dataDir] = [join(disk.path, 'copy.backup'), join(disk.path, 'data')]

@@ -17,7 +17,7 @@ import { beginning, housekeeping, rejection, schemaWrite, tokenCommand, version3
 import { proposalSteps } from '../support/database/arbitrary-proposals.ts'
 import { assertExpiryIndex } from '../support/database/expiry-index.ts'
 import { allRows, applyAll, streamed } from '../support/database/filled-database.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { MemoryRows, MemoryStore } from '../support/store/memory-store.ts'
 
 const now = 1_800_000_000_000
@@ -100,8 +100,8 @@ async function withTenants (store: Store): Promise<Database> {
   return database
 }
 
-t.test('a restored database answers like the original, also after the same writes', async () => {
-  await fc.assert(fc.asyncProperty(runs, async ({ before, after }) => {
+t.test('a restored database answers like the original, also after the same writes', async (t) => {
+  await holds(t, fc.asyncProperty(runs, async ({ before, after }) => {
     const rows = new MemoryRows()
     let original = await withTenants(new MemoryStore(rows))
     let parts: Buffer[] = []
@@ -132,8 +132,8 @@ t.test('a restored database answers like the original, also after the same write
   }), { numRuns: 60 })
 })
 
-t.test('a backup of one tenant has the earlier states of this tenant, and nothing of others', async () => {
-  await fc.assert(fc.asyncProperty(fc.tuple(commands, commands), fc.nat(), async (lists, which) => {
+t.test('a backup of one tenant has the earlier states of this tenant, and nothing of others', async (t) => {
+  await holds(t, fc.asyncProperty(fc.tuple(commands, commands), fc.nat(), async (lists, which) => {
     const original = await withTenants(new MemoryStore())
     await applySteps(original, lists.flat())
     const tenants = [...original.catalog.tenants()]

@@ -115,7 +115,7 @@ t.test('reports lost entries when a member restarts with older data', async (t) 
   cpSync(copy, member!.dataDir, { recursive: true })
   await member!.start()
   const reason = /log entries after \d+ are missing\. Other members know entries that this node has lost/
-  await waitFor(async () => reason.test(JSON.stringify((await member!.get('/health')).body)), 'the reason in /health')
+  await t.resolves(waitFor(async () => reason.test(JSON.stringify((await member!.get('/health')).body)), 'the reason in /health'))
 })
 
 t.test('changes the heartbeat interval and the election timeout at runtime', async (t) => {

@@ -233,7 +233,7 @@ test('environments', { skip: without('chromium') }, async (t) => {
   await t.test('hints at an inherited key with a similar name', async (t) => {
     await open(`data/${encodeURIComponent(production)}/config/Curency`)
     await page.getByText('Did you mean the existing key').getByRole('link', { name: 'currency' }).click()
-    await page.getByText('inherited from acme').waitFor()
+    await t.resolves(page.getByText('inherited from acme').waitFor())
   })
 
   await t.test('promotes from the tenant on whose page the comparison was opened', async (t) => {

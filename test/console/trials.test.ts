@@ -91,7 +91,7 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
     await waitFor(() => replicas.every((replica) => replica.collection('env').has('DEBUG')), 'the old value')
   })
 
-  await t.test('says that the rest follows in waves, and plans the undo', async () => {
+  await t.test('says that the rest follows in waves, and plans the undo', async (t) => {
     const release = gate.close(1)
     const changes = [{ tenant: dev, collection: 'env', key: 'WORKERS', data: 3 }]
     const { id } = await request('POST', 'imports', { changes, stages: [{ ring: '25%', seconds: 0 }] })
@@ -103,7 +103,7 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
     await click('Undo')
     await page.getByRole('textbox', { name: 'Stages' }).fill('25%:1h')
     await click('Plan rollout')
-    await plan.getByText('updates 4 instances').waitFor()
+    await t.resolves(plan.getByText('updates 4 instances').waitFor())
   })
 
   await t.test('omits the events of trials from the changes', async (t) => {

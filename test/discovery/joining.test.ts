@@ -107,7 +107,7 @@ t.test('explains that CHANGEWELL_JOIN needs the peer port, and skips silent peer
   const clientAddress = new URL(member!.url).host
   const misconfigured = await cluster.add({ CHANGEWELL_JOIN: clientAddress })
   const reason = new RegExp(`${clientAddress} .CHANGEWELL_JOIN. .*this is the port for clients; use the peer port`)
-  await waitFor(async () => reason.test(String((await misconfigured.get('/readyz')).body.detail)), 'the reason in /readyz')
+  await t.resolves(waitFor(async () => reason.test(String((await misconfigured.get('/readyz')).body.detail)), 'the reason in /readyz'))
   await misconfigured.kill()
   const { port } = silent.address() as AddressInfo
   const node = await cluster.add({ CHANGEWELL_JOIN: `127.0.0.1:${port},${member!.proxy.address}` })

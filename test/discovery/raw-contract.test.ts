@@ -3,7 +3,7 @@ import { discoveryContract } from '../../discovery/contract.ts'
 import openRaw from '../../discovery/raw.ts'
 import { KnownNames, quiet } from './names.ts'
 
-discoveryContract({ test: (name, body) => test(name, body) }, {
+discoveryContract({ test: (name, body) => test(name, (t) => t.resolves(body)) }, {
   name: 'raw',
   knowsIds: false,
   watches: false,

@@ -152,7 +152,7 @@ t.test('removes streams in any state when their clients disconnect', async (t) =
     await waitFor(() => app.feed.streams <= readers / 3, 'the disconnected streams to close')
     await waitFor(() => app.feed.streams === readers / 3, 'the other streams')
     for (const { socket } of slow) socket.destroy()
-    await waitFor(() => app.feed.streams === 0, 'all streams to close')
+    await t.resolves(waitFor(() => app.feed.streams === 0, 'all streams to close'))
   }
 })
 

@@ -3,7 +3,7 @@ import t from 'tap'
 import { EnvelopeParser, parseEnvelope } from '../../model/json/envelope.ts'
 import { Problem } from '../../model/problem.ts'
 import { RawJson } from '../../model/json/raw-json.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { damaged, spelling } from './arbitraries.ts'
 
 const depthMax = 50
@@ -11,8 +11,8 @@ const depthMax = 50
 /** Reasons why parseEnvelope rejects JSON that JSON.parse accepts. Other tests cover the nesting limit. */
 const stricter = [/^duplicate member ".*"$/s, /^unpaired surrogate escape$/]
 
-t.test('returns data without white space between tokens', async () => {
-  fc.assert(fc.property(spelling, spelling, fc.boolean(), ({ spaced, compact }, other, inBatch) => {
+t.test('returns data without white space between tokens', async (t) => {
+  await holds(t, fc.property(spelling, spelling, fc.boolean(), ({ spaced, compact }, other, inBatch) => {
     const change = `{ "key" : "k", "data" : ${spaced} , "tags":["a"]}`
     const body = Buffer.from(inBatch ? `{"then":[ ${change}, {"data":${other.spaced}}] }` : change)
     const parsed = parseEnvelope(body, depthMax) as any
@@ -22,10 +22,10 @@ t.test('returns data without white space between tokens', async () => {
   }), { numRuns: 1000 })
 })
 
-t.test('reads the usual members of a change like any other members', async () => {
+t.test('reads the usual members of a change like any other members', async (t) => {
   const name = fc.constantFrom('tenant', 'collection', 'key', 'data', 'type', 'idempotencyKey', 'tags', 'keys')
   const members = fc.array(fc.tuple(name, spelling), { maxLength: 5 })
-  fc.assert(fc.property(members, fc.constantFrom('%', '{"changes":[%]}', '[%]', '{"a":{"b":%}}'), (list, frame) => {
+  await holds(t, fc.property(members, fc.constantFrom('%', '{"changes":[%]}', '[%]', '{"a":{"b":%}}'), (list, frame) => {
     const parse = (colon: string): unknown => {
       const object = `{${list.map(([name, { spaced }]) => `"${name}"${colon}${spaced}`).join()}}`
       try {
@@ -39,7 +39,7 @@ t.test('reads the usual members of a change like any other members', async () =>
   }), { numRuns: 3000 })
 })
 
-t.test('has the same result or error in steps of any size', async () => {
+t.test('has the same result or error in steps of any size', async (t) => {
   const frame = fc.constantFrom('%', '{"data":%}', '{"key":"k","data": % ,"type":"put"}', '{"changes":[{"data":%},{"a":1,"data":%}]}')
   const outcomeOf = (parse: () => unknown): unknown => {
     try {
@@ -49,7 +49,7 @@ t.test('has the same result or error in steps of any size', async () => {
     }
   }
   const texts = fc.oneof(spelling.map(({ spaced }) => spaced), damaged)
-  fc.assert(fc.property(texts, frame, fc.integer({ min: 1, max: 9 }), (text, frame, bytes) => {
+  await holds(t, fc.property(texts, frame, fc.integer({ min: 1, max: 9 }), (text, frame, bytes) => {
     const body = Buffer.from(frame.replaceAll('%', () => text))
     return isDeepStrictEqual(outcomeOf(() => parseEnvelope(body, depthMax)), outcomeOf(() => {
       const parser = new EnvelopeParser(body, { depthMax, valuesMax: 1e6, membersMax: 1e6, stringBytesMax: 1e6 })
@@ -66,28 +66,28 @@ t.test('reports the offset of invalid UTF-8 in a long body', async (t) => {
   }
 })
 
-t.test('does not copy compact data that is nearly as long as the body', async () => {
-  fc.assert(fc.property(spelling, ({ compact }) => {
+t.test('does not copy compact data that is nearly as long as the body', async (t) => {
+  await holds(t, fc.property(spelling, ({ compact }) => {
     const body = Buffer.from(`{"data":${compact}}`)
     const { data } = parseEnvelope(body, depthMax) as { data: RawJson }
     return data.bytes.buffer === body.buffer
   }))
 })
 
-t.test('reads the same values as JSON.parse, unless a stricter rule applies', async () => {
-  fc.assert(fc.property(spelling, ({ spaced }) => agrees(spaced)), { numRuns: 1000 })
+t.test('reads the same values as JSON.parse, unless a stricter rule applies', async (t) => {
+  await holds(t, fc.property(spelling, ({ spaced }) => agrees(spaced)), { numRuns: 1000 })
 })
 
-t.test('rejects the same damaged JSON as JSON.parse, unless a stricter rule applies', async () => {
-  fc.assert(fc.property(damaged, agrees), { numRuns: 1500 })
+t.test('rejects the same damaged JSON as JSON.parse, unless a stricter rule applies', async (t) => {
+  await holds(t, fc.property(damaged, agrees), { numRuns: 1500 })
 })
 
-t.test('rejects the same random text as JSON.parse', async () => {
-  fc.assert(fc.property(fc.string({ unit: 'binary' }), agrees))
+t.test('rejects the same random text as JSON.parse', async (t) => {
+  await holds(t, fc.property(fc.string({ unit: 'binary' }), agrees))
 })
 
-t.test('rejects invalid data if and only if JSON.parse does', async () => {
-  fc.assert(fc.property(damaged, text => {
+t.test('rejects invalid data if and only if JSON.parse does', async (t) => {
+  await holds(t, fc.property(damaged, text => {
     const body = `{"data":${text}}`
     const refusal = refusalOf(body)
     if (refusal === null) return isJson(body)
@@ -97,7 +97,7 @@ t.test('rejects invalid data if and only if JSON.parse does', async () => {
   }), { numRuns: 1500 })
 })
 
-t.test('throws only INVALID_JSON for random bytes', async () => {
+t.test('throws only INVALID_JSON for random bytes', async (t) => {
   const bytes = fc.oneof(
     fc.uint8Array({ maxLength: 64 }),
     fc.tuple(spelling, fc.nat(), fc.nat({ max: 255 })).map(([{ spaced }, place, byte]) => {
@@ -106,7 +106,7 @@ t.test('throws only INVALID_JSON for random bytes', async () => {
       return body
     })
   )
-  fc.assert(fc.property(bytes, body => {
+  await holds(t, fc.property(bytes, body => {
     const refusal = refusalOf(Buffer.from(body))
     return refusal === null || refusal.length > 0
   }), { numRuns: 1500 })

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { test } from 'tap'
 import { readPatch, type PatchLimits } from '../../model/json/patch/index.ts'
 import { Problem } from '../../model/problem.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { matches } from '../support/matches.ts'
 import { spelling } from './arbitraries.ts'
 
@@ -50,8 +50,8 @@ const { value: plain } = fc.letrec<{ value: unknown }>((tie) => ({
   ),
 }))
 
-test('merges like another library', async () => {
-  await fc.assert(fc.asyncProperty(plain, plain, async (value, patch) => {
+test('merges like another library', async (t) => {
+  await holds(t, fc.asyncProperty(plain, plain, async (value, patch) => {
     const result = await apply('merge', JSON.stringify(value), JSON.stringify(patch, null, 1))
     return isDeepStrictEqual(JSON.parse(result as string), otherMergePatch.apply(structuredClone(value), patch))
   }), { numRuns: 2000 })
@@ -101,8 +101,8 @@ function reference (
   return otherJsonPatch.applyPatch(structuredClone(value), structuredClone(list), true).newDocument
 }
 
-test('keeps the exact text of all values that it moves or does not touch', async () => {
-  await fc.assert(fc.asyncProperty(spelling, spelling, async ({ compact: old }, { spaced, compact }) => {
+test('keeps the exact text of all values that it moves or does not touch', async (t) => {
+  await holds(t, fc.asyncProperty(spelling, spelling, async ({ compact: old }, { spaced, compact }) => {
     const value = `{"2":${old},"\\u0061":[${old},0],"1":0}`
     const patch = `[{"op":"copy","from":"/2","path":"/c"},{"op":"add","path":"/a/1","value":${spaced}},{"op":"move","from":"/1","path":"/1"}]`
     return await apply('json', value, patch) === `{"2":${old},"\\u0061":[${old},${compact},0],"1":0,"c":${old}}` &&

@@ -26,7 +26,7 @@ test('nodes with a real kube-apiserver', { skip: withoutKubeApiserver }, async (
     await namespace.setRules([])
     await pod.start(cluster.nextAddress())
     const reason = /its own address yet: .*Add this rule .* resources: \["pods"\], verbs: \["list"\]/
-    await waitFor(async () => reason.test((await pod.call('GET', '/readyz')).body.detail))
+    await t.resolves(waitFor(async () => reason.test((await pod.call('GET', '/readyz')).body.detail)))
     await namespace.forbid('nothing', '')
     await waitFor(() => pod.isReady())
     await pod.stop()

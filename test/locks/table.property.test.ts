@@ -1,6 +1,6 @@
 import { test } from 'tap'
 import { modes, LockTable, type Hold, type Lock } from '../../plugins/locks/table.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { LockModel, withParents } from './model.ts'
 
 const name = fc.constantFrom('a', 'b')
@@ -62,8 +62,8 @@ class Player {
   }
 }
 
-test('grants the same locks as the model', (t) => {
-  fc.assert(fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
+test('grants the same locks as the model', async (t) => {
+  await holds(t, fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
     const player = new Player()
     for (const each of steps) {
       const ids = [...player.holds.keys()]
@@ -79,11 +79,10 @@ test('grants the same locks as the model', (t) => {
       for (const [id, hold] of player.holds) if ((hold.blocked === 0) !== player.granted.has(id)) throw new Error(`${id} was not notified`)
     }
   }), { numRuns: 2000 })
-  t.end()
 })
 
-test('reports the same holders and waiters as the model', (t) => {
-  fc.assert(fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
+test('reports the same holders and waiters as the model', async (t) => {
+  await holds(t, fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
     const player = new Player()
     for (const each of steps) {
       const ids = [...player.holds.keys()]
@@ -98,13 +97,12 @@ test('reports the same holders and waiters as the model', (t) => {
     const [seen, expected] = [sorted(shown), sorted(player.model.resources)]
     if (seen !== expected) throw new Error(`found ${seen}, expected ${expected}`)
   }), { numRuns: 1000 })
-  t.end()
 })
 
 const several = fc.array(fc.array(lock, { minLength: 1, maxLength: 3 }), { maxLength: 30 })
 
-test('grants every hold after earlier holds are released, and leaves the table empty', (t) => {
-  fc.assert(fc.property(several, fc.nat(), (all, seed) => {
+test('grants every hold after earlier holds are released, and leaves the table empty', async (t) => {
+  await holds(t, fc.property(several, fc.nat(), (all, seed) => {
     const player = new Player()
     for (const locks of all) player.acquire(locks)
     for (let left = all.length, at = seed; left > 0; left--, at += seed) {
@@ -114,7 +112,6 @@ test('grants every hold after earlier holds are released, and leaves the table e
     }
     if (player.table.nodes !== 0 || player.table.size !== 0) throw new Error(`${player.table.nodes} nodes are left`)
   }), { numRuns: 1000 })
-  t.end()
 })
 
 test('keeps the order of conflicting locks, and grants independent ones', (t) => {

@@ -1,10 +1,10 @@
 import { test } from 'tap'
 import { escapeLineSeparators } from '../../model/json/raw-json.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 
-test('escapes the line separators and no other characters', async () => {
+test('escapes the line separators and no other characters', async (t) => {
   const unit = fc.constantFrom('\u0084', '\u0085', '\u0145', '\u2027', '\u2028', '\u2029', '\u202a', '\u2068', '\u3028', 'a', '\\', '😀')
-  fc.assert(fc.property(fc.string({ unit }), (text) => {
+  await holds(t, fc.property(fc.string({ unit }), (text) => {
     const expected = JSON.stringify(text).replaceAll('\u0085', '\\u0085').replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029')
     return escapeLineSeparators(Buffer.from(JSON.stringify(text))).toString() === expected
   }), { numRuns: 1000 })

@@ -1,6 +1,6 @@
 import t from 'tap'
 import { validateCollectionName, validateKey, validateTag, validateTenantName } from '../../model/names.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 
 const control = 'must not contain control characters'
 const surrogate = 'must not contain unpaired surrogates'
@@ -101,12 +101,12 @@ t.test('accepts almost any text as a tag', async t => {
   t.equal(validateTag('\udc00', 64), `${surrogate} (found U+DC00 at position 0)`)
 })
 
-t.test('accepts only names that stay unchanged in UTF-8, text lines and URL paths', async () => {
+t.test('accepts only names that stay unchanged in UTF-8, text lines and URL paths', async (t) => {
   const text = fc.oneof(
     fc.string({ unit: 'binary', maxLength: 6 }),
     fc.string({ unit: fc.constantFrom('a', '/', '.', '_', ' ', '\ud800', '\udc00', '\u0301', '\\', '\x85', '1') })
   )
-  fc.assert(fc.property(text, name => {
+  await holds(t, fc.property(text, name => {
     const errors = [
       validateTenantName(name), validateCollectionName(name), validateKey(name, 100), validateTag(name, 100),
     ]

@@ -16,7 +16,7 @@ import { currentValues } from '../../storage/read/values.ts'
 import { idsOf } from '../../storage/rows/catalog.ts'
 import { effectiveCollections, sourcesOf } from '../../storage/rows/sources.ts'
 import { version4 } from '../support/database/arbitrary-proposals.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 
 const wish = fc.record({
@@ -128,8 +128,8 @@ async function prepare (history: Wish[], wishes: Wish[], ...last: Operation[]) {
   return { now, later, content, before: await now.values(), after: await later.values() }
 }
 
-test('reviews and trials predict the effective values after a write', async () => {
-  await fc.assert(fc.asyncProperty(...writes, async (history, wishes) => {
+test('reviews and trials predict the effective values after a write', async (t) => {
+  await holds(t, fc.asyncProperty(...writes, async (history, wishes) => {
     const { now: { database }, content, before, after } = await prepare(history, wishes)
     const actual = new Map([...new Set([...before.keys(), ...after.keys()])].flatMap((place) => {
       const [old, next] = [before.get(place), after.get(place)]
@@ -165,8 +165,8 @@ test('reviews and trials predict the effective values after a write', async () =
   }), { numRuns: 200, unbiased: true })
 })
 
-test('dry runs and the plans of apply predict the tenants that get a key', async () => {
-  await fc.assert(fc.asyncProperty(...writes, async (history, wishes) => {
+test('dry runs and the plans of apply predict the tenants that get a key', async (t) => {
+  await holds(t, fc.asyncProperty(...writes, async (history, wishes) => {
     const put: Operation = { type: 'put', tenant: 'a', collection: 'env', key: 'x', data: Buffer.from('"new"') }
     const { now, later, content, after } = await prepare(history, wishes, put)
     const { catalog } = later.database

@@ -136,7 +136,7 @@ test('streams changes through nginx without delay', { skip }, async (t) => {
   for (const framing of ['sse', 'ndjson'] as const) {
     const reader = await StreamReader.open(t, `${url}/changes?since=now`, { framing })
     const { revision } = (await node.post('/changes', { data: 1 })).body
-    await waitFor(() => reader.changes.at(-1)?.revision === revision, `the change as ${framing}`)
+    await t.resolves(waitFor(() => reader.changes.at(-1)?.revision === revision, `the change as ${framing}`))
   }
 })
 

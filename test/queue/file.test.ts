@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { test, type Test } from 'tap'
 import { encodeBlock, headerBytes } from '../../plugins/queue/blocks.ts'
 import { QueueFile } from '../../plugins/queue/file.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
 const text = (value: string): Buffer => Buffer.from(value)
@@ -50,7 +50,7 @@ test('behaves like a list for any sequence of operations', async (t) => {
     { weight: 4, arbitrary: fc.record({ remove: fc.integer({ min: 1, max: 4 }) }) },
     { weight: 1, arbitrary: fc.constant('open' as const) }
   )
-  await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
+  await holds(t, fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
     const path = join(root, String(run++))
     const list: Array<[number, number]> = []
     let file = await QueueFile.open(path)

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import t from 'tap'
+import t, { type Test } from 'tap'
 import { run } from '../app/command.ts'
 import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
@@ -22,34 +22,34 @@ async function changewell (...args: string[]): Promise<void> {
   assert.equal(code, 0, stderr)
 }
 
-async function assertAborted (service: Service, reason: string, values: object = { parent: 'old' }, top?: string) {
+async function assertAborted (t: Test, service: Service, reason: string, values: object = { parent: 'old' }, top?: string) {
   await service.event('aborted', reason)
-  assert.deepEqual(await service.values(top), values)
-  assert.equal(service.node.app.database.leases.byId.has(service.record.rollout!.lease), false)
+  t.strictSame(await service.values(top), values)
+  t.equal(service.node.app.database.leases.byId.has(service.record.rollout!.lease), false)
 }
 
 /** The last write succeeds only if the conditions and the overrides of the rollout are intact. */
-async function assertContinues (service: Service): Promise<void> {
-  assert.deepEqual(await service.values(), { parent: 'old', canary: 'new' })
+async function assertContinues (t: Test, service: Service): Promise<void> {
+  t.strictSame(await service.values(), { parent: 'old', canary: 'new' })
   await service.post(`/rollouts/${service.id}/finish`)
-  assert.deepEqual(await service.values(), { parent: 'new' })
+  t.strictSame(await service.values(), { parent: 'new' })
 }
 
 for (const place of ['tenant', 'canary', 'early'] as const) {
-  t.test(`aborts after a rename: ${place}`, async () => {
+  t.test(`aborts after a rename: ${place}`, async (t) => {
     const service = await Service.baking(node)
     const name = `${service[place]}-renamed`
     assert.equal((await rename(service[place], name)).status, 200)
-    await assertAborted(service, `${service[place]} was renamed`, { parent: 'old' }, place === 'tenant' ? name : undefined)
+    await assertAborted(t, service, `${service[place]} was renamed`, { parent: 'old' }, place === 'tenant' ? name : undefined)
   })
 
-  t.test(`aborts after a deletion, whose undo restores no override: ${place}`, async () => {
+  t.test(`aborts after a deletion, whose undo restores no override: ${place}`, async (t) => {
     const service = await Service.baking(node)
     const revision = await node.revision() + 1
     await remove(service[place])
     await service.event('aborted', `${service[place]} was deleted`)
     await service.post(`/changes/${revision}/undo`)
-    await assertAborted(service, 'was deleted')
+    await assertAborted(t, service, 'was deleted')
   })
 }
 
@@ -66,7 +66,7 @@ for (const [name, write] of Object.entries(writesToOverride)) {
     const service = await Service.baking(node)
     const revision = await node.revision() + 1
     await write(service)
-    await assertAborted(service, lostOverride, { parent: 'old', ...name === 'replaced' && { canary: 'mine' } })
+    await assertAborted(t, service, lostOverride, { parent: 'old', ...name === 'replaced' && { canary: 'mine' } })
     await service.post(`/changes/${revision}/undo`)
     t.strictSame(await service.values(), { parent: 'old' })
   })
@@ -76,17 +76,17 @@ t.test('aborts a paused rollout after a direct write', async (t) => {
   const service = await Service.baking(node)
   await service.post(`/rollouts/${service.id}/pause`)
   const revision = await service.put(service.tenant, 'emergency')
-  await assertAborted(service, `has changed at revision ${revision}`, { parent: 'emergency' })
+  await assertAborted(t, service, `has changed at revision ${revision}`, { parent: 'emergency' })
   t.match((await node.post(`/changes/${revision + 1}/undo`, {})).text, 'is the abort of a rollout')
 })
 
 t.test('refuses a second rollout of a staged key', async (t) => {
   const service = await Service.baking(node)
   await t.rejects(service.start(), /ROLLOUT_CONFLICT/)
-  await assertContinues(service)
+  await assertContinues(t, service)
 })
 
-t.test('continues after reverts that leave its key alone', async () => {
+t.test('continues after reverts that leave its key alone', async (t) => {
   const service = await Service.create(node)
   await service.post(`${pathOf(service.canary)}/collections`, { name: 'env' })
   await service.start()
@@ -95,14 +95,14 @@ t.test('continues after reverts that leave its key alone', async () => {
     await service.put(tenant, 'other', 'OTHER')
     await service.post(`${pathOf(tenant)}/revert`, { revision: service.before })
   }
-  await assertContinues(service)
+  await assertContinues(t, service)
 })
 
 t.test('aborts after a revert of its key, and a revert to the stage restores no override', async (t) => {
   const service = await Service.baking(node)
   const revision = await node.revision()
   await service.post(`${pathOf(service.tenant)}/revert`, { revision: service.before - 1 })
-  await assertAborted(service, 'has changed', { parent: 'older' })
+  await assertAborted(t, service, 'has changed', { parent: 'older' })
   for (const tenant of [service.tenant, service.canary]) await service.post(`${pathOf(tenant)}/revert`, { revision })
   t.strictSame(await service.values(), { parent: 'old' })
 })
@@ -118,10 +118,10 @@ t.test('apply leaves the overrides alone, unless its folder contradicts the roll
   await changewell('apply', during, service.tenant, '--delete', '--yes')
   t.strictSame(await service.values(), { parent: 'old', canary: 'new' })
   await changewell('apply', before, service.tenant, '--delete', '--yes')
-  await assertAborted(service, 'contradicts', { parent: 'old' })
+  await assertAborted(t, service, 'contradicts', { parent: 'old' })
 })
 
-t.test('apply aborts a rollout if it writes another value to its key', async () => {
+t.test('apply aborts a rollout if it writes another value to its key', async (t) => {
   const service = await Service.create(node)
   const path = join(folder, 'other')
   await service.start()
@@ -129,7 +129,7 @@ t.test('apply aborts a rollout if it writes another value to its key', async () 
   await changewell('export', service.tenant, path, '--tree', '--format', 'json')
   writeFileSync(join(path, 'env.json'), '{"MODE":"applied"}')
   await changewell('apply', path, service.tenant, '--delete', '--yes')
-  await assertAborted(service, 'contradicts', { parent: 'applied' })
+  await assertAborted(t, service, 'contradicts', { parent: 'applied' })
 })
 
 t.test('restore --tenant leaves the overrides alone, and restores none', async (t) => {
@@ -140,7 +140,7 @@ t.test('restore --tenant leaves the overrides alone, and restores none', async (
   await service.confirm('canary')
   await changewell('backup', during)
   await changewell('restore', before, '--tenant', service.tenant, '--delete')
-  await assertContinues(service)
+  await assertContinues(t, service)
   await changewell('restore', during, '--tenant', service.tenant, '--delete')
   t.strictSame(await service.values(), { parent: 'old' })
 })
@@ -161,7 +161,7 @@ t.test('waits for a person in a restored cluster', async (t) => {
   await service.post(`/rollouts/${service.id}/resume`)
   t.equal((await service.event('paused', 'has just restarted')).pauseCause, 'incomplete-list')
   await service.post(`/rollouts/${service.id}/abort`)
-  await assertAborted(service, '')
+  await assertAborted(t, service, '')
 })
 
 t.test('deletes the overrides in a cluster from the backup of one tenant', async (t) => {
@@ -193,11 +193,11 @@ t.test('adds one write to the history of the collection, which one undo takes ba
   t.strictSame(await service.values(), { parent: 'old' })
 })
 
-t.test('aborts if the collection of a new key is deleted', async () => {
+t.test('aborts if the collection of a new key is deleted', async (t) => {
   const service = await Service.create(node)
   await node.delete(`${pathOf(service.tenant)}/collections/env/keys/MODE`)
   await service.start()
   await service.confirm('canary')
   await remove(service.tenant, '/collections/env')
-  await assertAborted(service, '/env no longer exists', {})
+  await assertAborted(t, service, '/env no longer exists', {})
 })

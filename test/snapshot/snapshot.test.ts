@@ -143,7 +143,7 @@ test('releases the database view if the client disconnects before the snapshot s
   })
   const gone = new SlowReader(t, url, '/snapshot', '*/*')
   await isGone
-  await waitFor(() => taken === 1 && open === 0, 'the view to be released')
+  await t.resolves(waitFor(() => taken === 1 && open === 0, 'the view to be released'))
 })
 
 /** Writes more data than the socket buffers hold. */

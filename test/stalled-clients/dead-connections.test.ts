@@ -25,7 +25,7 @@ test('frees the streams of clients that disappear from the network', { skip: wit
   for (const host of [busy, idle]) host.ip('link set eth0 down')
   // The busy stream has unacknowledged data. Nothing is sent on the idle stream.
   monitor.run('curl', ['-sf', '--json', '{"data":1}', `${url}/changes`])
-  await waitFor(() => streams() === 1, 'the node to close both streams', 180)
+  await t.resolves(waitFor(() => streams() === 1, 'the node to close both streams', 180))
 })
 
 test('uses TCP keepalive on all listeners', { skip: process.platform !== 'linux' && 'reads /proc' }, async (t) => {
@@ -36,7 +36,7 @@ test('uses TCP keepalive on all listeners', { skip: process.platform !== 'linux'
     t.teardown(() => { socket.destroy() })
     // The table has the local port of the node, the state (01 is established) and the timer (02 is keepalive).
     const line = new RegExp(`:${port.toString(16).toUpperCase().padStart(4, '0')} \\w+:\\w+ 01 \\w+:\\w+ 02:`)
-    await waitFor(() => line.test(readFileSync('/proc/self/net/tcp', 'latin1')), 'the keepalive timer')
+    await t.resolves(waitFor(() => line.test(readFileSync('/proc/self/net/tcp', 'latin1')), 'the keepalive timer'))
   }
 })
 

@@ -18,13 +18,13 @@ import { createDump } from '../../storage/snapshots/dump.ts'
 import { createPart } from '../support/backup/create-part.ts'
 import { applyAll } from '../support/database/filled-database.ts'
 import { databaseWith, randomHistory, tenantNames } from '../support/database/random-history.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 
 const numRuns = Number(process.env.RUNS ?? 15)
 
-test('finds the same earlier tenants in a branch as in the whole catalog', async () => {
+test('finds the same earlier tenants in a branch as in the whole catalog', async (t) => {
   const choices = fc.record({ choice: fc.nat(), descendants: fc.boolean(), isReopened: fc.boolean() })
-  await fc.assert(fc.asyncProperty(randomHistory, choices, async (steps, { choice, descendants, isReopened }) => {
+  await holds(t, fc.asyncProperty(randomHistory, choices, async (steps, { choice, descendants, isReopened }) => {
     const written = await databaseWith(steps)
     const database = isReopened ? await Database.open(written.store) : written
     const from = database.firstRevision + choice % (database.revision - database.firstRevision + 2)
@@ -44,8 +44,8 @@ test('finds the same earlier tenants in a branch as in the whole catalog', async
   }), { numRuns })
 })
 
-test('writes the same backup of a tenant from the indexes as from all rows', async () => {
-  await fc.assert(fc.asyncProperty(randomHistory, fc.boolean(), async (steps, isTrimmed) => {
+test('writes the same backup of a tenant from the indexes as from all rows', async (t) => {
+  await holds(t, fc.asyncProperty(randomHistory, fc.boolean(), async (steps, isTrimmed) => {
     const database = await databaseWith(steps)
     const tenants = Array.from(database.catalog.tenants(), ({ name }) => name)
     const linesOf = async (view: View, tenant: string, source?: Database): Promise<string[]> => {

@@ -8,7 +8,7 @@ import { readCatalogHistory } from '../../storage/read/branch.ts'
 import { allKeys } from '../../storage/rows/keys.ts'
 import { applyAll } from '../support/database/filled-database.ts'
 import { databaseWith, randomHistory } from '../support/database/random-history.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { startNode } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
@@ -24,7 +24,7 @@ async function stateOf (database: Database): Promise<unknown> {
 
 test('reads the same state from the cache as from the rows, and deletes the cache', async (t) => {
   const catalogCache = join(tempDir(t), 'cache')
-  await fc.assert(fc.asyncProperty(randomHistory, async (steps) => {
+  await holds(t, fc.asyncProperty(randomHistory, async (steps) => {
     const database = await databaseWith(steps)
     await database.writeCatalogCache(catalogCache)
     const expected = await stateOf(await Database.open(database.store))
@@ -43,7 +43,7 @@ test('ignores a cache that is damaged or outdated', async (t) => {
   const file = await readFile(catalogCache, 'utf8')
   const assertIgnored = async (text: string): Promise<void> => {
     await writeFile(catalogCache, text)
-    assert.deepEqual(await stateOf(await Database.open(database.store, { catalogCache })), await stateOf(database))
+    t.strictSame(await stateOf(await Database.open(database.store, { catalogCache })), await stateOf(database))
   }
   for (const text of ['', file.slice(0, 20), file.slice(0, -1), file.replace('"segment":"x"', '"segment":"y"')]) {
     await assertIgnored(text)

@@ -13,7 +13,7 @@ import {
   allKeys, changeKey, changeRange, metaKeys, revisionOfKey, tenantChangeKey, tenantChangeRange, tenantRange,
 } from '../../storage/rows/keys.ts'
 import { loadPlanted, plant } from '../simulation/mutants/mutant.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
@@ -134,7 +134,7 @@ async function compareWithMemory (t: Test, code: Code, options = {}): Promise<vo
     fc.constant({ family: 'meta' as const, key: metaKeys.format, value: Buffer.from('4') }))
   const read = fc.record({ place, reverse: fc.boolean(), limit: fc.constantFrom(1, 2, 17, 1000) })
   const steps = fc.array(fc.tuple(step, fc.array(read, { maxLength: 2 })))
-  await fc.assert(fc.asyncProperty(fc.constantFrom('3', '4', '4'), steps, async (format, steps) => {
+  await holds(t, fc.asyncProperty(fc.constantFrom('3', '4', '4'), steps, async (format, steps) => {
     const expected = new MemoryStore()
     const batch = store.batch()
     for (const family of families) batch.deleteRange(family, allKeys)

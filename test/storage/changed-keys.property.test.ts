@@ -10,12 +10,12 @@ import { tenantListKey } from '../../storage/rows/keys.ts'
 import type { Row } from '../../storage/rows/store.ts'
 import { createDump, type DumpOptions } from '../../storage/snapshots/dump.ts'
 import { databaseWith, randomHistory, tenantNames } from '../support/database/random-history.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 
 const numRuns = Number(process.env.RUNS ?? 30)
 
-test('plans the same revert from the changed keys as from all keys', async () => {
-  await fc.assert(fc.asyncProperty(randomHistory, fc.nat(), fc.boolean(), async (steps, choice, descendants) => {
+test('plans the same revert from the changed keys as from all keys', async (t) => {
+  await holds(t, fc.asyncProperty(randomHistory, fc.nat(), fc.boolean(), async (steps, choice, descendants) => {
     const database = await databaseWith(steps)
     const plans = async (): Promise<unknown[]> => Promise.all([...database.catalog.tenants()].map(({ id, name }) => (
       planRevert(database, { tenant: name, descendants }, readableRevision(database, id, choice)).catch(String))))
@@ -45,8 +45,8 @@ test('finds the same differences in compared snapshots as in whole ones', async 
   t.ok(omitted > 0)
 })
 
-test('finds the same collection in its own snapshot as in that of its tenant', async () => {
-  await fc.assert(fc.asyncProperty(randomHistory, fc.nat(), fc.boolean(), async (steps, choice, inherits) => {
+test('finds the same collection in its own snapshot as in that of its tenant', async (t) => {
+  await holds(t, fc.asyncProperty(randomHistory, fc.nat(), fc.boolean(), async (steps, choice, inherits) => {
     const database = await databaseWith(steps)
     for (const tenant of tenantNames) {
       const options = { tenant, inherits, revision: readableRevision(database, 0, choice) }

@@ -8,7 +8,7 @@ import { Database } from '../../storage/database/database.ts'
 import { openRocksStore } from '../../storage/engine/rocksdb.ts'
 import { allKeys } from '../../storage/rows/keys.ts'
 import type { Row, Store } from '../../storage/rows/store.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
@@ -52,7 +52,7 @@ const step = fc.oneof(
 
 test('has the rows of a store without blocks after batches, deletions, trims, crashes and a restore', async (t) => {
   const steps = fc.array(step, { minLength: 15, maxLength: 30 })
-  await fc.assert(fc.asyncProperty(steps, fc.constantFrom(0, 50, 1000), async (list, pendingValuesMax) => {
+  await holds(t, fc.asyncProperty(steps, fc.constantFrom(0, 50, 1000), async (list, pendingValuesMax) => {
     const folder = tempDir(t)
     const open = async (): Promise<Database> => Database.open(await openRocksStore(`${folder}/db`), { pendingValuesMax })
     const expected = await Database.open(new MemoryStore())

@@ -17,7 +17,7 @@ import {
   beginning, combinedWrites, configuration, housekeeping, nodeCommand, rejection, schemaWrite, tenantTrim, tokenCommand,
   version3, write,
 } from '../support/database/arbitrary-commands.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { MemoryRows, MemoryStore } from '../support/store/memory-store.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { Model, type ModelOutcome } from '../support/database/model.ts'
@@ -45,7 +45,7 @@ const steps: fc.Arbitrary<Step[]> = fc.array(fc.oneof(
 test('matches a simple model after any writes, restarts and restores', async (t) => {
   let run = 0
   const root = tempDir(t)
-  await fc.assert(fc.asyncProperty(steps, async (list) => {
+  await holds(t, fc.asyncProperty(steps, async (list) => {
     const directory = `${root}/${run++}`
     const model = new Model()
     const nodes = new NodeModel()
@@ -90,8 +90,8 @@ test('matches a simple model after any writes, restarts and restores', async (t)
   }), { numRuns: 60 })
 })
 
-test('matches a simple model of the node list after any commands', async () => {
-  await fc.assert(fc.asyncProperty(fc.array(clusterStep, { maxLength: 30 }), async (list) => {
+test('matches a simple model of the node list after any commands', async (t) => {
+  await holds(t, fc.asyncProperty(fc.array(clusterStep, { maxLength: 30 }), async (list) => {
     const database = await Database.open(new MemoryStore())
     const nodes = new NodeModel()
     for (const step of list) {
@@ -101,9 +101,9 @@ test('matches a simple model of the node list after any commands', async () => {
   }), { numRuns: 300 })
 })
 
-test('matches a simple model of tokens and their leases after any commands, restarts and restores', async () => {
+test('matches a simple model of tokens and their leases after any commands, restarts and restores', async (t) => {
   const step = fc.oneof({ weight: 9, arbitrary: tokenCommand }, { weight: 1, arbitrary: fc.constantFrom('restart' as const, 'image' as const) })
-  await fc.assert(fc.asyncProperty(fc.array(step, { maxLength: 40, size: 'max' }), async (list) => {
+  await holds(t, fc.asyncProperty(fc.array(step, { maxLength: 40, size: 'max' }), async (list) => {
     const rows = new MemoryRows()
     let database = await Database.open(new MemoryStore(rows))
     const model = new TokenModel()
@@ -144,7 +144,7 @@ test('stores the same bytes if the same entries are applied in different batches
     fc.array(entry, { minLength: 1, maxLength: 30 }),
     fc.array(laterEntry, { maxLength: 20, size: 'max' }).map((entries) => [{ command: version3 }, ...entries])
   )
-  await fc.assert(fc.asyncProperty(log, fc.integer({ min: 1, max: 30 }), async (entries, size) => {
+  await holds(t, fc.asyncProperty(log, fc.integer({ min: 1, max: 30 }), async (entries, size) => {
     const logged = [{ command: beginning }, ...entries].map((one, at) => ({ index: at + 1, term: 1, ...one }))
     const found: string[] = []
     for (const batch of [1, size, logged.length]) {

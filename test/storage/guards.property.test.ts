@@ -5,7 +5,7 @@ import type { Command, CommandDraft, Operation } from '../../model/types.ts'
 import { Database, type CommittedEntry } from '../../storage/database/database.ts'
 import { createImage, installImage } from '../../storage/snapshots/image.ts'
 import { version4 } from '../support/database/arbitrary-proposals.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { MemoryRows, MemoryStore } from '../support/store/memory-store.ts'
 
 /** Each tenant shares its collection with the next one. */
@@ -44,8 +44,8 @@ class Model {
   }
 }
 
-test('matches a model of protections and freezes, also with a cold cache and after snapshots', async () => {
-  await fc.assert(fc.asyncProperty(steps, async (list) => {
+test('matches a model of protections and freezes, also with a cold cache and after snapshots', async (t) => {
+  await holds(t, fc.asyncProperty(steps, async (list) => {
     const rows = new MemoryRows()
     const model = new Model()
     const log: CommittedEntry[] = []

@@ -7,7 +7,7 @@ import { openRocksStore } from '../../storage/engine/rocksdb.ts'
 import type { View } from '../../storage/rows/store.ts'
 import { beginning, write } from '../support/database/arbitrary-commands.ts'
 import { allRows, applyAll, filled, imageChunks, streamed } from '../support/database/filled-database.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { matches } from '../support/matches.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 import { tempDir } from '../support/temp-dir.ts'
@@ -30,7 +30,7 @@ t.test('describes the image in its header', async (t) => {
 
 t.test('a restored random database has the same rows as the original', async (t) => {
   const size = fc.integer({ min: 1, max: 3000 })
-  await fc.assert(fc.asyncProperty(fc.array(write, { maxLength: 20 }), size, async (writes, size) => {
+  await holds(t, fc.asyncProperty(fc.array(write, { maxLength: 20 }), size, async (writes, size) => {
     const source = await Database.open(new MemoryStore())
     await applyAll(source, [beginning, ...writes])
     const target = await filled(new MemoryStore(), 2)

@@ -15,7 +15,7 @@ import { createPart } from '../support/backup/create-part.ts'
 import { beginning, version3 } from '../support/database/arbitrary-commands.ts'
 import { applyAll, imageChunks, streamed } from '../support/database/filled-database.ts'
 import { verifyStore } from '../support/database/verify.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
@@ -98,7 +98,7 @@ const runs = fc.record({
 test('has the same feeds, backups and final rows as a database that removes all rows at once', async (t) => {
   const root = tempDir(t)
   let run = 0
-  await fc.assert(fc.asyncProperty(runs, async ({ before, deleted, steps, limit }) => {
+  await holds(t, fc.asyncProperty(runs, async ({ before, deleted, steps, limit }) => {
     const directory = `${root}/${run++}`
     const open = async () => Database.open(await openRocksStore(directory), { pendingValuesMax: 100 })
     let database = await open()

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import t from 'tap'
 import type { Outcome } from '../../model/types.ts'
 import { packOutcome, unpackOutcome, type PackedOutcome } from '../../storage/rows/packed-outcome.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 
 function putOf (revision: number, { timestamp = 1, created = true } = {}): Outcome {
   return { ok: true, branch: 'then', written: [{ revision, timestamp, created }], revision }
@@ -27,8 +27,8 @@ t.test('stores 1,000 similar outcomes as one outcome and a repeat count', async 
   t.match(text, /"parts":\[\{[^[]*\[\{[^}]*\}\],"revision":5\},999\]\}$/)
 })
 
-t.test('restores all outcomes exactly', async () => {
-  fc.assert(fc.property(fc.array(fc.record({ part, step: fc.constantFrom(1, 1, 1, 0, 2) })), (list) => {
+t.test('restores all outcomes exactly', async (t) => {
+  await holds(t, fc.property(fc.array(fc.record({ part, step: fc.constantFrom(1, 1, 1, 0, 2) })), (list) => {
     let revision = 10
     const whole = wholeOf(list.map(({ part, step }) => {
       revision += step

@@ -6,7 +6,7 @@ import { planRevert } from '../../storage/plan/revert.ts'
 import { allKeys } from '../../storage/rows/keys.ts'
 import type { Command, Operation, WriteCommand } from '../../model/types.ts'
 import { beginning, write } from '../support/database/arbitrary-commands.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 
 type Step = { then: Operation } | { trim: number } | 'restart'
@@ -33,16 +33,16 @@ const stepsWith = (then: fc.Arbitrary<Operation>): fc.Arbitrary<Step[]> => fc.ar
   { weight: 1, arbitrary: fc.constant('restart' as const) }
 ), { maxLength: 60, size: 'max' })
 
-test('reads every earlier state that the history covers', async () => {
+test('reads every earlier state that the history covers', async (t) => {
   const operations = fc.oneof({ weight: 20, arbitrary: operation }, { weight: 1, arbitrary: renaming })
-  await fc.assert(fc.asyncProperty(stepsWith(operations), async (steps) => {
+  await holds(t, fc.asyncProperty(stepsWith(operations), async (steps) => {
     const { database, states } = await run(steps)
     for (const [revision, state] of states) assertEqual(await stateAt(database, revision), state, `revision ${revision}`)
   }), { numRuns: 200 })
 })
 
-test('reverts tenants to an earlier state', async () => {
-  await fc.assert(fc.asyncProperty(stepsWith(operation), fc.nat(), async (steps, choice) => {
+test('reverts tenants to an earlier state', async (t) => {
+  await holds(t, fc.asyncProperty(stepsWith(operation), fc.nat(), async (steps, choice) => {
     const { database, states } = await run(steps)
     const [revision, state] = states[choice % states.length]!
     const past = await readPastCatalog(database, revision)
@@ -74,8 +74,8 @@ async function run (steps: Step[]): Promise<{ database: Database, states: Array<
   return { database, states: [...states].filter(([revision]) => revision >= database.firstRevision - 1) }
 }
 
-test('builds the indexes of data from an earlier release', async () => {
-  await fc.assert(fc.asyncProperty(fc.array(write, { maxLength: 30 }), async (writes) => {
+test('builds the indexes of data from an earlier release', async (t) => {
+  await holds(t, fc.asyncProperty(fc.array(write, { maxLength: 30 }), async (writes) => {
     const store = new MemoryStore()
     const original = await Database.open(store)
     for (const command of [beginning, ...writes]) await apply(original, withoutConditions(command))

@@ -8,7 +8,7 @@ import { checksumOf } from '../../storage/rows/checksum.ts'
 import { valueKey } from '../../storage/rows/keys.ts'
 import { createImage, installImage } from '../../storage/snapshots/image.ts'
 import { beginning, combinedWrites, housekeeping, tenantTrim, write } from '../support/database/arbitrary-commands.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
@@ -46,7 +46,7 @@ test('has the same outcomes, values and rows with and without pending values', a
   const root = tempDir(t)
   let run = 0
   const options = fc.record({ pendingValuesMax: fc.constantFrom(1, 2, 100), cacheBytes: fc.constantFrom(0, 3000, 1e6) })
-  await fc.assert(fc.asyncProperty(steps, options, async (list, limits) => {
+  await holds(t, fc.asyncProperty(steps, options, async (list, limits) => {
     const [memory, number] = [new MemoryStore(), run++]
     // Opening RocksDB is slow, so most runs use the store in memory.
     const open = async (): Promise<Database> => (

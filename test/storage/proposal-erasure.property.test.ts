@@ -16,7 +16,7 @@ import { createPart } from '../support/backup/create-part.ts'
 import { version4 } from '../support/database/arbitrary-proposals.ts'
 import { allRows, streamed } from '../support/database/filled-database.ts'
 import { startProposal } from '../support/database/start-proposal.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { MemoryRows, MemoryStore } from '../support/store/memory-store.ts'
 
 const places: Operation[] = [{ type: 'tenant-create', tenant: 'b' }, { type: 'collection-create', tenant: 'b', collection: 'c' }]
@@ -32,8 +32,8 @@ test('needs cluster version 4', async (t) => {
   t.equal(versionRefusal({ kind: 'proposal-erase', id: 1, author: 'ann' }, 3)?.code, 'CLUSTER_VERSION_TOO_LOW')
 })
 
-test('erases exactly the chosen proposals that have ended, also in followers, snapshots and continued backups', async () => {
-  await fc.assert(fc.asyncProperty(steps, async (list) => {
+test('erases exactly the chosen proposals that have ended, also in followers, snapshots and continued backups', async (t) => {
+  await holds(t, fc.asyncProperty(steps, async (list) => {
     const rows = new MemoryRows()
     const log: CommittedEntry[] = []
     const states: Array<'active' | 'watched' | 'closed' | 'erased'> = []

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { openRocksStore } from '../../storage/engine/rocksdb.ts'
@@ -13,8 +13,10 @@ t.test('implements the store contract', async (t) => {
 })
 
 t.test('creates missing parent directories', async (t) => {
-  const store = await openRocksStore(join(tempDir(t), 'a', 'b', 'db'))
+  const directory = join(tempDir(t), 'a', 'b', 'db')
+  const store = await openRocksStore(directory)
   await store.close()
+  t.ok(existsSync(join(directory, 'CURRENT')))
 })
 
 t.test('rejects reads with NOT_READY after the store was closed', async (t) => {

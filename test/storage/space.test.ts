@@ -81,5 +81,5 @@ t.test('frees the disk space of history that was trimmed before a restart', asyn
   await store.close()
   const database = await Database.open(await openRocksStore(directory))
   t.teardown(() => database.close())
-  await waitFor(() => sizeOf(directory) < bytesMax, 'the space to be freed')
+  await t.resolves(waitFor(() => sizeOf(directory) < bytesMax, 'the space to be freed'))
 })

@@ -8,7 +8,7 @@ import { createImage, installImage } from '../../storage/snapshots/image.ts'
 import { createRing, trialAction, trialStep, version4, type TrialAction } from '../support/database/arbitrary-proposals.ts'
 import { allRows } from '../support/database/filled-database.ts'
 import { assertUsage } from '../support/database/usage.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { MemoryRows, MemoryStore } from '../support/store/memory-store.ts'
 
 const places: Operation[] = [{ type: 'tenant-create', tenant: 'b' }, { type: 'collection-create', tenant: 'b', collection: 'c' }]
@@ -44,8 +44,8 @@ class Model {
   }
 }
 
-test('matches a model of trials and retries, also after restarts and snapshots', async () => {
-  await fc.assert(fc.asyncProperty(steps, async (list) => {
+test('matches a model of trials and retries, also after restarts and snapshots', async (t) => {
+  await holds(t, fc.asyncProperty(steps, async (list) => {
     const rows = new MemoryRows()
     const model = new Model()
     const log: CommittedEntry[] = []

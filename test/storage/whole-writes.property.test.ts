@@ -13,7 +13,7 @@ import { isWholeWrite, writeEndOf, writeStartOf } from '../../storage/read/write
 import { metaKeys } from '../../storage/rows/keys.ts'
 import { decodePosition, encodePosition } from '../../storage/rows/meta.ts'
 import { applyAll, streamed } from '../support/database/filled-database.ts'
-import fc from '../support/fast-check.ts'
+import fc, { holds } from '../support/fast-check.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 
 const tenants = ['top', 'top/a', 'top/b', 'other']
@@ -171,8 +171,8 @@ async function forgetWriteEnd ({ store }: History): Promise<void> {
 }
 
 for (const version of [2, 3]) {
-  test(`offers only states after whole writes in cluster version ${version}`, async () => {
-    await fc.assert(fc.asyncProperty(steps, async (all) => {
+  test(`offers only states after whole writes in cluster version ${version}`, async (t) => {
+    await holds(t, fc.asyncProperty(steps, async (all) => {
       const history = await History.of(version, all)
       const databases = [history.database, await Database.open(history.store), await restored(history)]
       await forgetWriteEnd(history)
@@ -184,8 +184,8 @@ for (const version of [2, 3]) {
   })
 }
 
-test('keeps each whole write, and the state before it, if writes stay in one tenant', async () => {
-  await fc.assert(fc.asyncProperty(steps, async (all) => {
+test('keeps each whole write, and the state before it, if writes stay in one tenant', async (t) => {
+  await holds(t, fc.asyncProperty(steps, async (all) => {
     const inOneTenant = all.map((step) => typeof step === 'object' && 'puts' in step
       ? { puts: step.puts.map(({ key }) => ({ key, tenant: step.puts[0]!.tenant })) }
       : step)

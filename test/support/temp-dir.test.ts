@@ -20,6 +20,7 @@ test('deletes a temporary directory in which another process creates a file', as
     // Many files keep the deletion busy until the other process has written its file.
     for (let name = 0; name < 5000; name++) writeFileSync(join(path, String(name)), '')
     await once(spawn(process.execPath, ['--eval', lateWriter], { cwd: path }).stdout, 'data')
+    t.ok(existsSync(path))
   })
   t.notOk(existsSync(path))
 })

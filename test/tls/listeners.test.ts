@@ -97,7 +97,7 @@ test('aborts incomplete HTTP/1.1 requests on shutdown if HTTP/2 is enabled', asy
   await received
   let isClosed = false
   app.close().then(() => { isClosed = true }, t.threw)
-  await waitFor(() => isClosed, 'the node to stop')
+  await t.resolves(waitFor(() => isClosed, 'the node to stop'))
 })
 
 test('serves plain HTTP and health checks on separate ports', async (t) => {

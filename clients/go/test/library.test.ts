@@ -20,5 +20,7 @@ test('passes gofmt, go vet and staticcheck', { skip: without('go', 'gcc', 'stati
 
 test('passes its Go tests with the race detector', { skip: without('go', 'gcc') }, async (t) => {
   const { url } = await startNodeWithCollection(t)
-  t.match(await run('go test -count=1 -vet=off .', { TEST_NODE_URL: url }), /^ok\s+changewell\s+\S+\n$/)
+  const output = await run('go test -v -count=1 -vet=off .', { TEST_NODE_URL: url })
+  t.match(output, /\nok\s+changewell\s+\S+\n$/)
+  t.notMatch(output, '--- SKIP')
 })

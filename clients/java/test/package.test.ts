@@ -34,7 +34,7 @@ t.test('the POM has the metadata for Maven Central, except the address of the re
 
 t.test('the Java client', { skip: without('mvn') || mavenRepository.missing }, async (t) => {
   await t.test('passes its unit tests and builds jars with the version of the server', async (t) => {
-    await maven(folder, [...offline, 'package'])
+    await maven(folder, [...offline, '-DfailIfNoTests', 'package'])
     for (const kind of ['sources', 'javadoc']) t.ok(statSync(jar.replace('.jar', `-${kind}.jar`)).size > 10_000, kind)
   })
 

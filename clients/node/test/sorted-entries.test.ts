@@ -1,14 +1,14 @@
 import t from 'tap'
-import fc from '../../../test/support/fast-check.ts'
+import fc, { holds } from '../../../test/support/fast-check.ts'
 import { Entry } from '../src/entry.ts'
 import { SortedEntries } from '../src/sorted-entries.ts'
 
 const key = fc.oneof(fc.string({ maxLength: 3 }), fc.integer({ min: 0, max: 2000 }).map(String))
 const write = fc.record({ key, isDelete: fc.boolean() })
 
-t.test('has the same content as a sorted map, and old versions do not change', async () => {
+t.test('has the same content as a sorted map, and old versions do not change', async (t) => {
   const keysAndWrites = [fc.array(key, { maxLength: 1500, size: 'max' }), fc.array(write, { maxLength: 1500, size: 'max' })] as const
-  fc.assert(fc.property(...keysAndWrites, key, (keys, writes, from) => {
+  await holds(t, fc.property(...keysAndWrites, key, (keys, writes, from) => {
     const model = new Map(keys.map((each) => [each, new Entry(each, '0', 0, 0)]))
     const first = SortedEntries.from(model.values())
     const firstKeys = keysOf(first)

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { promisify } from 'node:util'
 import { test, type Test } from 'tap'
 import { version } from '../../../app/version.ts'
 import type { Consumer } from '../../../model/consumer.ts'
@@ -18,8 +19,8 @@ const folder = join(project, 'clients/python')
 const [pydantic, asyncio, gunicorn] = await blocksOf('clients/python/README.md', 'python') as [string, string, string]
 
 /** Runs a module, and returns its output if it fails. */
-function failureOf (command: string, variables = {}): Promise<string | null> {
-  const options = { cwd: folder, env: { ...pythonEnv, ...variables } }
+function failureOf (command: string): Promise<string | null> {
+  const options = { cwd: folder, env: pythonEnv }
   return new Promise((resolve) => {
     execFile(python, ['-m', ...command.split(' ')], options, (error, stdout) => resolve(error && `${stdout}${error}`))
   })
@@ -68,7 +69,10 @@ test('passes ruff and mypy, and has the version of the server', { skip }, async 
 
 test('passes its Python tests', { skip }, async (t) => {
   const { url } = await startNodeWithCollection(t)
-  t.equal(await failureOf('unittest discover test', { TEST_NODE_URL: url }), null)
+  const options = { cwd: folder, env: { ...pythonEnv, TEST_NODE_URL: url } }
+  const { stderr } = await promisify(execFile)(python, ['-m', 'unittest', 'discover', 'test'], options)
+  // Unittest also succeeds if it finds no test, or skips some.
+  t.match(stderr, /^Ran [1-9]\d* tests in \S+\n\nOK$/m)
 })
 
 test('the example for pydantic-settings rejects an invalid value', { skip }, async (t) => {

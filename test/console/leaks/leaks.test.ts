@@ -80,7 +80,7 @@ test('keeps the plain text only where the user has asked for it', { skip: withou
   for (const [name, text] of Object.entries(inputs)) writeFileSync(join(home, 'in', name), text)
   let reports = ''
 
-  await t.test('seals values, also if a check fails', async () => {
+  await t.test('seals values, also if a check fails', async (t) => {
     await succeed('tenants create acme')
     await succeed(`recipients create acme ${label} --private-key-file key`)
     for (const line of ['watch acme --json', 'watch acme --writes --exec "cat >> messages" --position position']) {
@@ -101,6 +101,9 @@ test('keeps the plain text only where the user has asked for it', { skip: withou
     await fail('put $env A --seal --file in/broken.yaml', /broken.yaml:1/)
     await fail('patch $env DB_PASSWORD \'{"a":1}\'', /is sealed/)
     await fail('edit $env DB_PASSWORD', /is sealed/)
+    const stored = await read('/tenants/acme%2Fproduction/collections/env/keys')
+    t.match(stored, '"key":"DB_PASSWORD"')
+    t.notOk(stored.includes(secret))
   })
 
   await t.test('delivers values through rejections, a proposal, a rollout and a crash', async (t) => {

@@ -11,7 +11,7 @@ import { timeoutMs } from './wait-for.ts'
  * and so on.
  */
 export function contractSuite (t: Test, server: KubeApiserver): void {
-  discoveryContract({ test: (name, body) => t.test(name, body) }, {
+  discoveryContract({ test: (name, body) => t.test(name, (t) => t.resolves(body)) }, {
     name: 'kubernetes',
     knowsIds: true,
     watches: true,

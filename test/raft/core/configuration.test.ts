@@ -7,7 +7,7 @@ import type { ConfigurationChange, MemberChange } from '../../../plugins/raft/co
 import { applyChange, restoreMembership } from '../../../plugins/raft/core/progress.ts'
 import { voteResult } from '../../../plugins/raft/core/quorum.ts'
 import type { Configuration } from '../../../plugins/raft/core/types.ts'
-import fc from '../../support/fast-check.ts'
+import fc, { holds } from '../../support/fast-check.ts'
 
 const ids = ['1', '2', '3', '4', '5']
 const limits = { inflightMessagesMax: 10, inflightBytesMax: 1000 }
@@ -40,8 +40,8 @@ function checkShape ({ voters, votersOutgoing, learners, learnersNext, autoLeave
   if (votersOutgoing.length === 0 && (learnersNext.length > 0 || autoLeave)) fail('joint state in a configuration that is not joint')
 }
 
-t.test('never allows disjoint majorities in consecutive configurations', async () => {
-  fc.assert(fc.property(initial, fc.array(change, { maxLength: 8 }), (first, changes) => {
+t.test('never allows disjoint majorities in consecutive configurations', async (t) => {
+  await holds(t, fc.property(initial, fc.array(change, { maxLength: 8 }), (first, changes) => {
     let membership = restoreMembership(first, 10, limits)
     for (const next of changes) {
       const before = membership.configuration
@@ -65,8 +65,8 @@ t.test('never allows disjoint majorities in consecutive configurations', async (
   }), { numRuns: 300 })
 })
 
-t.test('the configuration after a joint configuration contains the requested members', async () => {
-  fc.assert(fc.property(initial, fc.array(memberChange, { maxLength: 4 }), (first, changes) => {
+t.test('the configuration after a joint configuration contains the requested members', async (t) => {
+  await holds(t, fc.property(initial, fc.array(memberChange, { maxLength: 4 }), (first, changes) => {
     let last: Configuration
     try {
       last = exitJoint(enterJoint(first, changes, true))
@@ -89,8 +89,8 @@ t.test('the configuration after a joint configuration contains the requested mem
   }), { numRuns: 300 })
 })
 
-t.test('does not modify the previous configuration', async () => {
-  fc.assert(fc.property(initial, change, (first, next) => {
+t.test('does not modify the previous configuration', async (t) => {
+  await holds(t, fc.property(initial, change, (first, next) => {
     const before = JSON.stringify(first)
     try {
       changeConfiguration(first, next)
@@ -99,7 +99,7 @@ t.test('does not modify the previous configuration', async () => {
   }))
 })
 
-t.test('decodes an encoded change to the same change', async () => {
+t.test('decodes an encoded change to the same change', async (t) => {
   const named = fc.record({
     type: fc.constantFrom('voter', 'learner', 'remove', 'update'), node: fc.string({ minLength: 1, maxLength: 60, unit: 'grapheme' }),
   }).filter(({ node }) => Buffer.from(node).length <= 255) as fc.Arbitrary<MemberChange>
@@ -107,13 +107,13 @@ t.test('decodes an encoded change to the same change', async () => {
     transition: fc.constantFrom<ConfigurationChange['transition']>('auto', 'implicit', 'explicit'),
     changes: fc.array(named, { maxLength: 5 }),
   })
-  fc.assert(fc.property(any, (whole) => {
+  await holds(t, fc.property(any, (whole) => {
     const found = decodeChange(encodeChange(whole))
     if (JSON.stringify(found) !== JSON.stringify(whole)) throw new Error(`${JSON.stringify(found)}`)
   }))
 })
 
-t.test('rejects invalid encoded changes', async () => {
+t.test('rejects invalid encoded changes', async (t) => {
   const almost = fc.tuple(fc.constantFrom<ConfigurationChange['transition']>('auto', 'implicit', 'explicit'),
     fc.array(memberChange, { maxLength: 3 }), fc.nat(), fc.nat({ max: 255 }), fc.boolean())
     .map(([transition, changes, at, value, cut]) => {
@@ -122,7 +122,7 @@ t.test('rejects invalid encoded changes', async () => {
       return cut ? bytes.subarray(0, at % (bytes.length + 1)) : bytes
     })
   const random = fc.uint8Array({ maxLength: 12 }).map((bytes) => Buffer.from(bytes))
-  fc.assert(fc.property(fc.oneof(almost, random), (bytes) => {
+  await holds(t, fc.property(fc.oneof(almost, random), (bytes) => {
     let found: ConfigurationChange
     try {
       found = decodeChange(bytes)

@@ -1,7 +1,7 @@
 import t from 'tap'
 import { emptyConfiguration, entryTypes } from '../../../plugins/raft/core/index.ts'
 import type { Entry } from '../../../plugins/raft/core/index.ts'
-import fc from '../../support/fast-check.ts'
+import fc, { holds } from '../../support/fast-check.ts'
 import { MemoryLog } from '../support/memory-log.ts'
 import { matches } from '../../support/matches.ts'
 import { Cluster } from './cluster.ts'
@@ -169,9 +169,9 @@ t.test('a leader that was removed and added again counts itself in the quorum', 
   t.strictSame(cluster.node('1').texts, ['x'])
 })
 
-t.test('makes the logs of followers match the leader\'s log', async () => {
+t.test('makes the logs of followers match the leader\'s log', async (t) => {
   const ascending = fc.array(fc.integer({ min: 1, max: 4 }), { maxLength: 8 }).map((list) => list.sort())
-  fc.assert(fc.property(ascending, ascending, ascending, (common, leaders, followers) => {
+  await holds(t, fc.property(ascending, ascending, ascending, (common, leaders, followers) => {
     const newest = common.at(-1) ?? 0
     // After the common entries, the two logs have different terms, because each term has only one leader.
     const leader = [...common, ...leaders.map((term) => newest + term * 2)]

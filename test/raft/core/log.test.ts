@@ -3,7 +3,7 @@ import { entryBytes, entryTypes } from '../../../plugins/raft/core/index.ts'
 import type { Entry, EntryId, Snapshot } from '../../../plugins/raft/core/index.ts'
 import { emptyConfiguration } from '../../../plugins/raft/core/configuration.ts'
 import { RaftLog } from '../../../plugins/raft/core/log.ts'
-import fc from '../../support/fast-check.ts'
+import fc, { holds } from '../../support/fast-check.ts'
 import { MemoryLog } from '../support/memory-log.ts'
 
 /**
@@ -94,8 +94,8 @@ const action = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant('restore' as const), ahead: nat }) }
 )
 
-t.test('behaves like a plain array for all sequences of appends, writes and snapshots', async () => {
-  fc.assert(fc.property(fc.array(action, { maxLength: 80 }), (actions) => {
+t.test('behaves like a plain array for all sequences of appends, writes and snapshots', async (t) => {
+  await holds(t, fc.property(fc.array(action, { maxLength: 80 }), (actions) => {
     const model = new ModeledLog()
     const { log } = model
     for (const step of actions) {
@@ -167,9 +167,9 @@ t.test('behaves like a plain array for all sequences of appends, writes and snap
   }), { numRuns: 400 })
 })
 
-t.test('returns at least one entry and respects the size limit for further entries', async () => {
+t.test('returns at least one entry and respects the size limit for further entries', async (t) => {
   const sizes = fc.array(fc.nat({ max: 200 }), { minLength: 1, maxLength: 12 })
-  fc.assert(fc.property(sizes, fc.nat(), fc.nat(), fc.nat({ max: 1500 }), (all, stable, start, bytesMax) => {
+  await holds(t, fc.property(sizes, fc.nat(), fc.nat(), fc.nat({ max: 1500 }), (all, stable, start, bytesMax) => {
     const entries = all.map((size, at) => entry(at + 1, 1, size))
     const disk = new MemoryLog()
     const log = new RaftLog(disk, 0, Infinity)
@@ -186,9 +186,9 @@ t.test('returns at least one entry and respects the size limit for further entri
   }), { numRuns: 500 })
 })
 
-t.test('finds the newest entry whose term is not higher than the given term', async () => {
+t.test('finds the newest entry whose term is not higher than the given term', async (t) => {
   const terms = fc.array(fc.integer({ min: 1, max: 5 }), { maxLength: 12 }).map((list) => list.sort())
-  fc.assert(fc.property(terms, fc.nat({ max: 14 }), fc.integer({ min: 0, max: 6 }), (list, from, term) => {
+  await holds(t, fc.property(terms, fc.nat({ max: 14 }), fc.integer({ min: 0, max: 6 }), (list, from, term) => {
     const disk = new MemoryLog()
     disk.append(list.map((own, at) => entry(at + 1, own)))
     const log = new RaftLog(disk, 0, Infinity)
@@ -199,9 +199,10 @@ t.test('finds the newest entry whose term is not higher than the given term', as
   }))
 })
 
-t.test('limits the total size of the entries that are being applied', async () => {
+t.test('limits the total size of the entries that are being applied', async (t) => {
   const sizes = fc.array(fc.nat({ max: 100 }), { minLength: 1, maxLength: 20 })
-  fc.assert(fc.property(sizes, fc.integer({ min: 1, max: 300 }), fc.array(fc.boolean()), (all, bytesMax, applies) => {
+  const limit = fc.integer({ min: 1, max: 300 })
+  await holds(t, fc.property(sizes, limit, fc.array(fc.boolean()), (all, bytesMax, applies) => {
     const entries = all.map((size, at) => entry(at + 1, 1, size))
     const disk = new MemoryLog()
     disk.append(entries)

@@ -1,15 +1,15 @@
 import t from 'tap'
 import { Inflights, Progress } from '../../../plugins/raft/core/progress.ts'
-import fc from '../../support/fast-check.ts'
+import fc, { holds } from '../../support/fast-check.ts'
 
-t.test('counts unacknowledged appends, and detects when they reach a limit', async () => {
+t.test('counts unacknowledged appends, and detects when they reach a limit', async (t) => {
   const action = fc.oneof(
     { weight: 5, arbitrary: fc.record({ do: fc.constant('add' as const), entries: fc.integer({ min: 1, max: 4 }), bytes: fc.nat({ max: 30 }) }) },
     { weight: 3, arbitrary: fc.record({ do: fc.constant('free' as const), back: fc.nat({ max: 12 }) }) },
     { weight: 1, arbitrary: fc.record({ do: fc.constant('clear' as const) }) }
   )
   const actions = fc.array(action, { maxLength: 400, size: 'max' })
-  fc.assert(fc.property(actions, fc.integer({ min: 1, max: 200 }), fc.integer({ min: 1, max: 3000 }),
+  await holds(t, fc.property(actions, fc.integer({ min: 1, max: 200 }), fc.integer({ min: 1, max: 3000 }),
     (list, messagesMax, bytesMax) => {
       const window = new Inflights(messagesMax, bytesMax)
       let model: { index: number, bytes: number }[] = []
@@ -34,7 +34,7 @@ t.test('counts unacknowledged appends, and detects when they reach a limit', asy
     }), { numRuns: 200 })
 })
 
-t.test('keeps the next index above the match index for all sequences of responses', async () => {
+t.test('keeps the next index above the match index for all sequences of responses', async (t) => {
   const index = fc.integer({ min: 0, max: 60 })
   const action = fc.oneof(
     fc.record({ do: fc.constant('send' as const), entries: fc.nat({ max: 3 }) }),
@@ -43,7 +43,7 @@ t.test('keeps the next index above the match index for all sequences of response
     fc.record({ do: fc.constantFrom('probe' as const, 'replicate' as const) }),
     fc.record({ do: fc.constant('snapshot' as const), index })
   )
-  fc.assert(fc.property(fc.array(action, { maxLength: 100 }), (actions) => {
+  await holds(t, fc.property(fc.array(action, { maxLength: 100 }), (actions) => {
     const limits = { inflightMessagesMax: 3, inflightBytesMax: 1000 }
     const progress = new Progress({ match: 0, next: 10, learner: false, recentlyActive: true }, limits)
     for (const what of actions) {

@@ -37,11 +37,11 @@ t.test('the core imports only its own files and uses no I/O, clock or randomness
 t.test('the core has no import cycles, not even between types', async (t) => {
   const imported = new Map(readdirSync(core).map((name) => (
     [name, imports(source(new URL(name, core))).map((specifier) => specifier.slice(2))])))
-  const visit = (name: string, path: readonly string[]): void => {
-    if (path.includes(name)) t.fail([...path, name].join(' > '))
-    else for (const next of imported.get(name)!) visit(next, [...path, name])
+  const cyclesFrom = (name: string, path: readonly string[]): string[] => {
+    if (path.includes(name)) return [[...path, name].join(' > ')]
+    return imported.get(name)!.flatMap((next) => cyclesFrom(next, [...path, name]))
   }
-  for (const name of imported.keys()) visit(name, [])
+  t.strictSame([...imported.keys()].flatMap((name) => cyclesFrom(name, [])), [])
 })
 
 t.test('the driver imports only the core', async (t) => {

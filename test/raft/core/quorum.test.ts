@@ -1,7 +1,7 @@
 import t from 'tap'
 import { committedIndex, voteResult } from '../../../plugins/raft/core/quorum.ts'
 import type { Voters } from '../../../plugins/raft/core/quorum.ts'
-import fc from '../../support/fast-check.ts'
+import fc, { holds } from '../../support/fast-check.ts'
 
 const ids = ['1', '2', '3', '4', '5', '6', '7']
 const someIds = fc.subarray(ids)
@@ -19,8 +19,9 @@ function isQuorum ({ voters, votersOutgoing }: Voters, set: readonly string[]): 
     of.length === 0 || of.filter((id) => set.includes(id)).length * 2 > of.length))
 }
 
-t.test('returns the highest index that a quorum stores', async () => {
-  fc.assert(fc.property(joint, fc.array(fc.nat({ max: 20 }), { minLength: 7, maxLength: 7 }), (voters, indexes) => {
+t.test('returns the highest index that a quorum stores', async (t) => {
+  const stored = fc.array(fc.nat({ max: 20 }), { minLength: 7, maxLength: 7 })
+  await holds(t, fc.property(joint, stored, (voters, indexes) => {
     const acked = (id: string): number => indexes[ids.indexOf(id)]!
     const quorums = subsets(ids).filter((set) => isQuorum(voters, set))
     const members = (set: string[]): string[] => (
@@ -30,8 +31,8 @@ t.test('returns the highest index that a quorum stores', async () => {
   }), { numRuns: 200 })
 })
 
-t.test('returns won, lost or pending for all combinations of votes', async () => {
-  fc.assert(fc.property(joint, someIds, someIds, (voters, yes, others) => {
+t.test('returns won, lost or pending for all combinations of votes', async (t) => {
+  await holds(t, fc.property(joint, someIds, someIds, (voters, yes, others) => {
     const no = others.filter((id) => !yes.includes(id))
     const votes = new Map([...yes.map((id) => [id, true] as const), ...no.map((id) => [id, false] as const)])
     const possible = isQuorum(voters, ids.filter((id) => !no.includes(id)))
@@ -40,8 +41,8 @@ t.test('returns won, lost or pending for all combinations of votes', async () =>
   }), { numRuns: 500 })
 })
 
-t.test('never elects two candidates with votes from disjoint sets of nodes', async () => {
-  fc.assert(fc.property(joint, someIds, (voters, yes) => {
+t.test('never elects two candidates with votes from disjoint sets of nodes', async (t) => {
+  await holds(t, fc.property(joint, someIds, (voters, yes) => {
     const granted = (set: string[]): Map<string, boolean> => new Map(set.map((id) => [id, true]))
     const rest = ids.filter((id) => !yes.includes(id))
     if (voteResult(voters, granted(yes)) === 'won' && voteResult(voters, granted(rest)) === 'won') {

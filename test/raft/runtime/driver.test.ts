@@ -2,7 +2,7 @@ import t from 'tap'
 import { emptyConfiguration, entryTypes } from '../../../plugins/raft/core/index.ts'
 import type { Message } from '../../../plugins/raft/core/index.ts'
 import type { EntryOutcome } from '../../../plugins/raft/runtime/driver.ts'
-import fc from '../../support/fast-check.ts'
+import fc, { holds } from '../../support/fast-check.ts'
 import { matches } from '../../support/matches.ts'
 import { DrivenNode, Drivers } from './drivers.ts'
 
@@ -277,8 +277,8 @@ function checkPromises (node: DrivenNode): void {
   }
 }
 
-t.test('sends terms and acknowledgements only after the disk write', async () => {
-  fc.assert(fc.property(fc.array(step, { maxLength: 150 }), (steps) => {
+t.test('sends terms and acknowledgements only after the disk write', async (t) => {
+  await holds(t, fc.property(fc.array(step, { maxLength: 150 }), (steps) => {
     const cluster = new Drivers()
     const drafts: { text: string, outcomes: EntryOutcome<string>[] }[] = []
     for (const next of [{ do: 'campaign' as const, node: 0 }, ...steps]) {

@@ -2,7 +2,7 @@ import { mock } from 'node:test'
 import t, { type Test } from 'tap'
 import type { Append, AppendResponse, Entry, Message } from '../../../plugins/raft/core/index.ts'
 import { MessageCoalescer } from '../../../plugins/raft/runtime/message-coalescer.ts'
-import fc from '../../support/fast-check.ts'
+import fc, { holds } from '../../support/fast-check.ts'
 
 const append = (to: string, index: number, commit: number, entries = 0, term = 1): Append => ({
   type: 'append',
@@ -82,7 +82,7 @@ t.test('sends a response if no later response supersedes it', async (t) => {
   t.strictSame(sent, [response('2', 7), response('2', 3), response('2', 9, 2), { ...response('2', 12, 2), reject: true }])
 })
 
-t.test('keeps the order for each node and drops only superseded messages', async () => {
+t.test('keeps the order for each node and drops only superseded messages', async (t) => {
   const message = fc.oneof(
     fc.record({ to: fc.constantFrom('2', '3'), index: fc.nat(4), commit: fc.nat(4), entries: fc.nat(1), term: fc.nat(1) })
       .map(({ to, index, commit, entries, term }) => append(to, index, commit, entries, term)),
@@ -91,7 +91,7 @@ t.test('keeps the order for each node and drops only superseded messages', async
     fc.constantFrom('2', '3').map(heartbeat),
     fc.constant('turn' as const)
   )
-  fc.assert(fc.property(fc.array(message, { maxLength: 40 }), (messages) => {
+  await holds(t, fc.property(fc.array(message, { maxLength: 40 }), (messages) => {
     const sent: Message[] = []
     const coalescer = new MessageCoalescer((one) => { sent.push(one) })
     for (const one of messages) {

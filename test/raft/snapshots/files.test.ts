@@ -256,7 +256,7 @@ t.test('has the old or the new data after a power failure at any stage of the in
 
 t.test('waits for disk space, and completes an installation that a full disk interrupted', async (t) => {
   const disk = await smallDisk(t)
-  if (!disk.isReal) return t.comment('skipped: requires permission to mount a tmpfs')
+  if (!disk.isReal) return void t.pass('skipped', { skip: 'requires permission to mount a tmpfs' })
   const leader = await startLeader(t)
   const message = await leader.offer()
   await leader.database.storeValues()

@@ -5,12 +5,12 @@ import { BinaryReader, BinaryWriter } from '../../../lib/binary.ts'
 import {
   decodeMessage, messageBytesMax, readConfiguration, writeConfiguration, writeMessage,
 } from '../../../plugins/raft/transport/codec.ts'
-import fc from '../../support/fast-check.ts'
+import fc, { holds } from '../../support/fast-check.ts'
 import { anyMessage, configuration, encodeMessage, messages } from './messages.ts'
 
 for (const [type, message] of Object.entries(messages)) {
   t.test(`encodes and decodes ${type}`, async (t) => {
-    fc.assert(fc.property(message, (value) => {
+    await holds(t, fc.property(message, (value) => {
       // fast-check creates objects without a prototype, which `deepEqual` treats as different.
       assert.deepEqual(decodeMessage(encodeMessage(value)), toPlain(value))
     }), { numRuns: 50 })
@@ -18,7 +18,7 @@ for (const [type, message] of Object.entries(messages)) {
 }
 
 t.test('writes a message at an offset without changing other bytes', async (t) => {
-  fc.assert(fc.property(anyMessage, fc.nat({ max: 50 }), (message, at) => {
+  await holds(t, fc.property(anyMessage, fc.nat({ max: 50 }), (message, at) => {
     const target = Buffer.alloc(at + messageBytesMax(message) + 10, 0xee)
     const end = writeMessage(message, target, at)
     assert.ok(end <= at + messageBytesMax(message))
@@ -29,7 +29,7 @@ t.test('writes a message at an offset without changing other bytes', async (t) =
 })
 
 t.test('rejects a truncated message and extra bytes', async (t) => {
-  fc.assert(fc.property(anyMessage, fc.nat(), (message, random) => {
+  await holds(t, fc.property(anyMessage, fc.nat(), (message, random) => {
     const bytes = encodeMessage(message)
     assert.throws(() => decodeMessage(bytes.subarray(0, random % bytes.length)), RangeError)
     assert.throws(() => decodeMessage(Buffer.concat([bytes, Buffer.alloc(1 + random % 9)])), RangeError)
@@ -37,7 +37,8 @@ t.test('rejects a truncated message and extra bytes', async (t) => {
 })
 
 t.test('decoding damaged bytes returns a message or throws a RangeError', async (t) => {
-  fc.assert(fc.property(anyMessage, fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { minLength: 1, maxLength: 8 }),
+  const change = fc.tuple(fc.nat(), fc.nat({ max: 255 }))
+  await holds(t, fc.property(anyMessage, fc.array(change, { minLength: 1, maxLength: 8 }),
     (message, changes) => {
       const bytes = Buffer.from(encodeMessage(message))
       for (const [at, value] of changes) bytes[at % bytes.length] = value
@@ -46,7 +47,7 @@ t.test('decoding damaged bytes returns a message or throws a RangeError', async 
 })
 
 t.test('decoding random bytes returns a message or throws a RangeError', async (t) => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat({ max: 14 }), (noise, type) => {
+  await holds(t, fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat({ max: 14 }), (noise, type) => {
     assert.ok(isMessageOrRangeError(Buffer.from(noise)))
     assert.ok(isMessageOrRangeError(Buffer.concat([Buffer.from([type]), noise])))
   }), { numRuns: 1000 })
@@ -106,7 +107,7 @@ t.test('copies the data of a small append out of a large buffer, so that the buf
 })
 
 t.test('encodes and decodes a configuration', async (t) => {
-  fc.assert(fc.property(configuration, (value) => {
+  await holds(t, fc.property(configuration, (value) => {
     const out = new BinaryWriter()
     writeConfiguration(out, value)
     assert.deepEqual(readConfiguration(new BinaryReader(out.finish())), toPlain(value))

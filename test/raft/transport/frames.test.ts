@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import t from 'tap'
 import { FrameError, FrameReader } from '../../../plugins/raft/transport/frames.ts'
-import fc from '../../support/fast-check.ts'
+import fc, { holds } from '../../support/fast-check.ts'
 import { encodeFrame } from './node.ts'
 
 interface Frame {
@@ -22,7 +22,7 @@ t.test('reads frames from a stream that is split at any position', async (t) => 
     fc.array(fc.integer({ min: 1, max: 12 }), { minLength: 1 }),
     fc.array(fc.integer({ min: 1, max: 4000 }), { minLength: 1 })
   )
-  fc.assert(fc.property(fc.array(frame, { maxLength: 20 }), chunkLengths, (frames, lengths) => {
+  await holds(t, fc.property(fc.array(frame, { maxLength: 20 }), chunkLengths, (frames, lengths) => {
     const seen: Frame[] = []
     const reader = new FrameReader(1_000_000, (kind, payload) => seen.push({ kind, payload }))
     const stream = Buffer.concat(frames.map(({ kind, payload }) => encodeFrame(kind, payload)))
