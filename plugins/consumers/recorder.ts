@@ -106,6 +106,10 @@ export class Recorder {
     return (isCut) => count(-1, isCut)
   }
 
+  hasStream (key: string): boolean {
+    return this.#streams.has(key)
+  }
+
   setStream (key: string, tenants: number[], owner: string, stream: NonNullable<Sighting['stream']>, at: number): void {
     const sighting = this.#sightingOf(key, tenants, owner, at)
     if (sighting.stream === stream) return

@@ -1,6 +1,7 @@
 import type { ConsumerReport } from '../../model/consumer.ts'
 import { refusedParts } from '../../model/trial.ts'
 import { Problem } from '../../model/problem.ts'
+import { GroupSizes } from './group-sizes.ts'
 
 export interface Report extends ConsumerReport {
   /** Tenant ids from the top level down to the tenant of the consumer. */
@@ -43,19 +44,27 @@ interface Entry {
   isAuthorized: () => boolean
 }
 
-/** The reports of one owner, or the anonymous reports of one tenant. The oldest report comes first. */
+/** An identity, or the id of a tenant for its anonymous reports. */
+type Owner = string | number
+
+/** The reports of one owner. The oldest report comes first. */
 interface Portion {
+  owner: Owner
   entries: Map<string, Entry>
-  places: number
+  /** The places by the id of the tenant. */
+  tenants: GroupSizes<number>
 }
 
-/** The interval grows with the number of consumers, so that a node gets about this many periodic reports. */
+/** The interval grows with the number of consumers. Groups of equal size together send this many periodic reports. */
 const reportsPerSecond = 200
 const intervalSecondsMin = 5
 
 /** Anyone can wait for a handshake, so a rush raises the interval only to this time. */
 const rushSecondsMax = 90
 const arrivalsPerSecond = 50
+
+/** A few consumers cannot prolong a rush, so they need not wait for its end. */
+const arrivalsPerPlaceMax = 10
 
 /** A consumer is silent after it has missed this many reports. */
 export const missedReportsMax = 3
@@ -98,7 +107,9 @@ export function keyOf ({ tenants, identity, tokenId, name, instance }: Report): 
  * reports of the largest portion, so no caller can keep another one out.
  */
 export class Reports {
-  readonly #portions = new Map<string | number, Portion>()
+  readonly #portions = new Map<Owner, Portion>()
+  /** The places of each portion. */
+  readonly #owners = new GroupSizes<Owner>()
   /** By the id of each tenant that lacks a report: its path, and the time until which this matters. */
   readonly #incomplete = new Map<number, { tenants: number[], until: number }>()
   readonly #placesMax: number
@@ -112,19 +123,20 @@ export class Reports {
     this.#now = now
   }
 
-  /** The interval at which consumers should report. */
-  get intervalSeconds (): number {
-    return this.intervalSecondsWith(0)
-  }
-
   /**
-   * The second report of a replica costs a handshake, so it should follow the rush in which the replica has arrived.
+   * Returns the interval at which a consumer should report. Another tenant of its owner counts at most as much as its
+   * own tenant, and another owner at most as much as its own owner. See docs/internals/consumers.md.
    *
-   * @param arriving the number of replicas that wait for a handshake, or catch up
+   * @param root the identity for whose portion its reports count
+   * @param arriving the size of the rush in which the consumer arrives. Its next report costs a handshake, so that
+   * report should follow the rush.
    */
-  intervalSecondsWith (arriving: number): number {
-    const inRush = Math.min(rushSecondsMax, arriving / arrivalsPerSecond)
-    return Math.ceil(Math.max(intervalSecondsMin, this.#places / reportsPerSecond, inRush))
+  intervalSecondsOf (tenant: number, root: string | undefined, arriving = 0): number {
+    const tenants = this.#portions.get(root ?? tenant)?.tenants
+    const inOwner = tenants?.cappedTotal(tenants.sizeOf(tenant) || 1) || 1
+    const places = this.#owners.cappedTotal(inOwner)
+    const rushSeconds = Math.min(arriving, places * arrivalsPerPlaceMax) / arrivalsPerSecond
+    return Math.ceil(Math.max(intervalSecondsMin, places / reportsPerSecond, Math.min(rushSecondsMax, rushSeconds)))
   }
 
   /**
@@ -140,15 +152,14 @@ export class Reports {
     const isFull = (): boolean => this.#places + growth() > this.#placesMax
     if (isFull() || this.#now() - this.#prunedAt > pruneMs) this.#prune(isFull())
     while (isFull()) {
-      if (!this.#displace((this.#portions.get(owner)?.places ?? 0) + growth())) this.refuse(report)
+      if (!this.#displace(this.#owners.sizeOf(owner) + growth())) this.refuse(report)
     }
-    const portion = this.#portions.get(owner) ?? { entries: new Map(), places: 0 }
+    const portion = this.#portions.get(owner) ?? { owner, entries: new Map(), tenants: new GroupSizes() }
     const previous = portion.entries.get(key)
     const entry = { report: withFirstRejected(report, previous?.report), receivedAt: this.#now(), places, isAuthorized }
     this.#remove(portion, key)
     portion.entries.set(key, entry)
-    portion.places += places
-    this.#places += places
+    this.#count(portion, report, places)
     this.#portions.set(owner, portion)
   }
 
@@ -160,7 +171,8 @@ export class Reports {
 
   /** Notes that a running consumer is unknown until its next report. */
   markIncomplete ({ tenants }: Report): void {
-    const until = this.#now() + Math.max(refusedMs, 2 * this.intervalSeconds * 1000)
+    const longestIntervalSeconds = Math.ceil(this.#places / reportsPerSecond)
+    const until = this.#now() + Math.max(refusedMs, 2 * longestIntervalSeconds * 1000)
     this.#incomplete.set(tenants.at(-1)!, { tenants, until })
   }
 
@@ -196,8 +208,12 @@ export class Reports {
   /** Removes the oldest report of the largest portion, if that portion has more than the given number of places. */
   #displace (places: number): boolean {
     let largest: Portion | undefined
+    let largestPlaces = places
     for (const portion of this.#portions.values()) {
-      if (portion.places > (largest?.places ?? places)) largest = portion
+      const size = this.#owners.sizeOf(portion.owner)
+      if (size <= largestPlaces) continue
+      largest = portion
+      largestPlaces = size
     }
     if (largest === undefined) return false
     const [key, { report }] = largest.entries.entries().next().value!
@@ -207,10 +223,16 @@ export class Reports {
   }
 
   #remove (portion: Portion, key: string): void {
-    const places = portion.entries.get(key)?.places ?? 0
+    const entry = portion.entries.get(key)
+    if (entry === undefined) return
     portion.entries.delete(key)
-    portion.places -= places
-    this.#places -= places
+    this.#count(portion, entry.report, -entry.places)
+  }
+
+  #count (portion: Portion, { tenants }: Report, places: number): void {
+    portion.tenants.add(tenants.at(-1)!, places)
+    this.#owners.add(portion.owner, places)
+    this.#places += places
   }
 
   /** Forgets consumers that no longer report after some time, or at once if room is needed. At most once a second. */

@@ -29,11 +29,47 @@ test('lists a consumer as silent, then forgets it, and stays within its limit', 
   t.strictSame(states(), ['b live', 'c live'])
   clock.now += 15 * 60_000 + 15_000
   t.strictSame(states(), ['c silent'])
+})
 
-  const many = table(10_000)
-  for (let at = 0; at < 10_000; at++) many.add(`${at}`)
-  t.equal(many.reports.intervalSeconds, 50)
-  t.strictSame([0, 3000, 30_000].map((arriving) => many.reports.intervalSecondsWith(arriving)), [50, 60, 90], 'in a rush')
+type Group = [identity: string | undefined, tenant: number, consumers: number]
+
+function tableWith (groups: Group[]) {
+  const { clock, reports, add } = table(20_000)
+  for (const [identity, tenant, consumers] of groups) {
+    for (let at = 0; at < consumers; at++) add(`${at}`, { tenants: [tenant], ...identity && { identity } })
+  }
+  const intervals = (arriving = 0): number[] => (
+    groups.map(([identity, tenant]) => reports.intervalSecondsOf(tenant, identity, arriving)))
+  return { clock, reports, intervals }
+}
+
+test('lengthens the interval with the number of consumers, and in a rush', async (t) => {
+  const { clock, reports, intervals } = tableWith([[undefined, 1, 10_000], [undefined, 2, 10]])
+  t.strictSame([0, 3000, 30_000].map((arriving) => intervals(arriving)), [[51, 5], [60, 5], [90, 5]])
+  clock.now = 3_600_000
+  reports.list(0)
+  t.strictSame(intervals(), [5, 5], 'after the consumers are forgotten')
+})
+
+test('counts another caller or tenant at most as much as the own one', async (t) => {
+  const { reports, intervals } = tableWith([['greedy', 1, 4000], ['greedy', 2, 100], ['team', 1, 100], ['large', 3, 1000]])
+  t.strictSame(intervals(), [26, 5, 5, 11])
+  t.equal(reports.intervalSecondsOf(1, 'new'), 5)
+  const spread = Array.from({ length: 4000 }, (_, at): Group => ['greedy', at + 2, 1])
+  t.strictSame(tableWith([['team', 1, 100], ...spread]).intervals().slice(0, 2), [5, 21], 'beside a caller with many tenants')
+})
+
+test('bounds the rate of reports for any sizes of the groups', async (t) => {
+  const layouts: Record<string, Group[]> = {
+    'one identity for each host': Array.from({ length: 4000 }, (_, at) => [`host-${at}`, 1, 1]),
+    'doubling sizes': Array.from({ length: 12 }, (_, at) => [`caller-${at % 3}`, at + 1, 2 ** at]),
+    'rising sizes': Array.from({ length: 90 }, (_, at) => [`caller-${at % 9}`, at + 1, at + 1]),
+  }
+  for (const [name, groups] of Object.entries(layouts)) {
+    const consumers = groups.reduce((sum, group) => sum + group[2], 0)
+    const rate = tableWith(groups).intervals().reduce((sum, seconds, at) => sum + groups[at]![2] / seconds, 0)
+    t.ok(rate <= 200 * (1 + Math.log(consumers / 1000)), `${name}: ${Math.round(rate)} per second`)
+  }
 })
 
 test('lists a failed or revoked consumer for an hour', async (t) => {

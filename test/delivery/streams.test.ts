@@ -47,6 +47,19 @@ t.test('counts only a stream that the consumer itself has lost', async (t) => {
   t.strictSame(await silent(), ['frozen'], 'a later report counts')
 })
 
+t.test('lets only the consumers that arrive in a rush report later', async (t) => {
+  const node = await startNode(t)
+  for (const name of ['large', 'small']) await node.post('/tenants', { name })
+  const report = async (tenant: string, name: string): Promise<number> => (
+    (await node.post(`/tenants/${tenant}/consumers`, { name, revision: 1 }, idOf(name))).body.reportSeconds)
+  await Promise.all(Array.from({ length: 49 }, (_, at) => report('large', `web-${at}`)))
+  await report('small', 'web')
+  const stream = await open(`${node.url}/changes?tenant=large`, 'web-0')
+  node.app.feed.finiteStreams += 5000
+  t.strictSame([await report('large', 'web-0'), await report('large', 'web-1'), await report('small', 'web')], [5, 10, 5])
+  stream.destroy()
+})
+
 t.test('combines streams and reports of different nodes, also after the loss of one', async (t) => {
   const cluster = await Cluster.start(t, 3)
   const leader = await cluster.leader()

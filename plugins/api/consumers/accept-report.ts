@@ -39,19 +39,22 @@ export function acceptReport (app: FastifyInstance, request: ReportRequest, tena
   const { identity, authored } = app.access.of(request)
   const tokenId = authored.attribution?.tokenId
   const consumerId = request.headers['changewell-consumer']
-  const arriving = app.tls.replicas.size + app.feed.finiteStreams
-  const intervalSeconds = request.body.intervalSeconds ?? reports.intervalSecondsWith(arriving)
+  const streamKey = consumerId === undefined ? undefined : processKey(tenant.id, identity, consumerId)
+  const root = identity === null ? undefined : ownerOf(app.database, identity)
+  // A replica reports before it follows the feed. A consumer with an open stream has thus arrived earlier.
+  const hasArrived = streamKey !== undefined && recorder.hasStream(streamKey)
+  const arriving = hasArrived ? 0 : app.tls.replicas.size + app.feed.finiteStreams
+  const intervalSeconds = request.body.intervalSeconds ?? reports.intervalSecondsOf(tenant.id, root, arriving)
   const report: Report = { name, instance, revision, inherit, intervalSeconds, tenants: tenant.path }
   if (collections !== undefined) report.collections = collections
   if (trial !== undefined) report.trial = trial
   if (rejected !== undefined) report.rejected = rejected
   if (identity !== null) report.identity = identity
   if (tokenId) report.tokenId = tokenId
-  if (consumerId !== undefined) report.streamKey = processKey(tenant.id, identity, consumerId)
+  if (streamKey !== undefined) report.streamKey = streamKey
   if (stopped === true || failed === true) report.stopped = true
   if (failed === true) report.failed = true
   const isAuthorized = readCheck(app, request.caller?.principal ?? anonymous, tenant.id)
-  const root = identity === null ? undefined : ownerOf(app.database, identity)
   const owner = root ?? `#${tenant.id}`
   // Many processes with one name need only one place among the reports.
   if (!recorder.hasRoom(report, owner, app.config.consumersMax)) reports.refuse(report)
