@@ -1,4 +1,5 @@
 import type { FastifyInstance } from 'fastify'
+import { asSharedWork } from '../../lib/pacing/own-time.ts'
 import { repeat } from '../../lib/periodic.ts'
 import { Problem } from '../../model/problem.ts'
 import type { LeaderContext } from './keeper.ts'
@@ -12,7 +13,8 @@ export function leaderContextOf ({ database, raft }: FastifyInstance): LeaderCon
   return {
     database,
     leaderTerm: () => raft.leaderTime?.term ?? null,
-    propose: (write) => raft.propose(write),
+    // A write can start a batch that also has the writes of others.
+    propose: (write) => asSharedWork(() => raft.propose(write)),
     now: () => performance.now(),
     time: () => raft.clock.now,
   }

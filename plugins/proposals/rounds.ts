@@ -1,17 +1,15 @@
-import { performance } from 'node:perf_hooks'
+import { ownTimeOf } from '../../lib/pacing/own-time.ts'
 import type { ProposalRecord } from '../../model/proposal-record.ts'
 import { ownerOfProposal } from '../../storage/rows/proposals.ts'
 
 export interface Clocks {
   /** A monotonic clock, in milliseconds. */
   now: () => number
-  /** Like `now`, but stops while the process is idle. The default measures the event loop. */
-  busyMs?: () => number
 }
 
 /**
- * After a round, its owner rests this many times as long, so it gets at most a fifth of the node's time. Idle time does
- * not count: a wait for a lost node must not delay the next abort.
+ * After a round, its owner rests this many times as long, so it gets at most a fifth of the node's time. Only its own
+ * work counts: neither a wait for a lost node nor the work of others may delay the next abort.
  */
 const restFactor = 4
 
@@ -23,11 +21,9 @@ export class Rounds {
   /** By owner. Infinity during a round. */
   readonly #restsUntil = new Map<string, number>()
   readonly #now: () => number
-  readonly #busyMs: () => number
 
-  constructor ({ now, busyMs = () => performance.eventLoopUtilization().active }: Clocks) {
+  constructor ({ now }: Clocks) {
     this.#now = now
-    this.#busyMs = busyMs
   }
 
   /**
@@ -47,12 +43,12 @@ export class Rounds {
     const errors: unknown[] = []
     await Promise.all([...rounds].map(async ([owner, owned]) => {
       this.#restsUntil.set(owner, Infinity)
-      const busyBefore = this.#busyMs()
       const queue = owned.values()
-      await Promise.all(Array.from({ length: tasksPerOwner }, async () => {
+      const work = async (): Promise<void> => {
         for (const record of queue) await task(record).catch((error: unknown) => errors.push(error))
-      }))
-      this.#restsUntil.set(owner, this.#now() + restFactor * (this.#busyMs() - busyBefore))
+      }
+      const workMs = await ownTimeOf(() => Promise.all(Array.from({ length: tasksPerOwner }, work)), this.#now)
+      this.#restsUntil.set(owner, this.#now() + restFactor * workMs)
     }))
     if (errors.length > 0) throw errors[0]
   }

@@ -48,7 +48,6 @@ export class Rollouts implements Feed {
       database,
       now,
       time: now,
-      busyMs: () => 0,
       leaderTerm: () => cluster.leader && cluster.term,
       propose: (write: CommandDraft) => this.#apply(write),
       judge: (_: string, query: VerdictQuery) => this.#inquiries().judge(query),

@@ -40,7 +40,6 @@ export class NodeRollouts {
       leaderTerm: () => node.expiry?.leaderTime?.term ?? null,
       propose: (write) => tasks.propose(write),
       now: () => rolloutMillis(env),
-      busyMs: () => 0,
       time: () => startMillis + rolloutMillis(env),
     }
     const isUnreachable = (): boolean => !env.faultsEnded && random.chance(0.05)
