@@ -1,5 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
+import { anonymous } from '../auth/credentials/principal.ts'
 
 async function metricsRoute (app: FastifyInstance): Promise<void> {
   const { registry, namingRegistry } = app.metrics
@@ -10,7 +11,7 @@ async function metricsRoute (app: FastifyInstance): Promise<void> {
       operationId: 'getMetrics',
       tags: ['health'],
       summary: 'Get Prometheus metrics',
-      description: 'Returns the metrics of this node in the Prometheus text format. An anonymous caller gets the metrics that name tenants only if it can read all tenants.',
+      description: 'Returns the metrics of this node in the Prometheus text format. The metrics that name tenants require the role `read` on all tenants, or a role `metrics` that does not come from the rights of anonymous callers.',
       produces: ['text/plain'],
       response: {
         200: {
@@ -21,8 +22,9 @@ async function metricsRoute (app: FastifyInstance): Promise<void> {
       },
     },
   }, async (request, reply) => {
-    const { identity, seesAll } = app.access.of(request)
-    const registries = identity !== null || seesAll ? [registry, namingRegistry] : [registry]
+    const principal = request.caller?.principal ?? anonymous
+    const seesNames = app.access.of(request).seesAll || app.access.permissions.hasOwnMetrics(principal)
+    const registries = seesNames ? [registry, namingRegistry] : [registry]
     const texts = await Promise.all(registries.map((each) => each.metrics()))
     return reply.type(registry.contentType).send(texts.join('\n'))
   })

@@ -23,7 +23,7 @@ export interface Metrics {
   meterOf: (method: string, route: string) => RouteMeter
   /** Registry for the metrics of other plugins. Their names start with `changewell_`. */
   registry: Registry
-  /** Registry for metrics with the names of tenants. A caller without credentials must not learn these names. */
+  /** Registry for metrics with the names of tenants. The role `metrics` of anonymous callers does not show them. */
   namingRegistry: Registry
   /** Counts a response that triggers no Fastify hook, such as the response to a malformed request. */
   countUnrouted: (method: string, status: number) => void

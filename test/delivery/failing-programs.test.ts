@@ -1,9 +1,9 @@
 import t from 'tap'
 import { fairOrder } from '../../plugins/consumers/fair-order.ts'
 import { bearer, files } from '../auth/files.ts'
+import { secure } from '../auth/secured.ts'
 import { production, put, startTeam } from '../proposals/team.ts'
 import { matches } from '../support/matches.ts'
-import { startNode } from '../support/node.ts'
 
 const { node, admin, create, write } = await startTeam(t)
 const scraper = await create('prometheus', { metrics: true })
@@ -55,15 +55,44 @@ t.test('keeps a series for each other tenant and identity beside invented progra
   t.ok(named.includes('changewell_failing_instances{tenant="acme/production",program="a\\"\\\\0"} 1'))
 })
 
-t.test('hides the names of tenants from an anonymous scraper', async (t) => {
-  const policy = { anonymous: { metrics: true }, identities: { ci: { write: ['*'], read: ['*'] } } }
-  const open = await startNode(t, files(t, { tokens: ['ci'], policy }).config)
-  await open.post('/imports', { changes: [{ type: 'tenant-create', tenant: 'hidden' }] }, bearer('ci'))
-  await open.post('/tenants/hidden/consumers', { name: 'web', revision: 0, rejected: { revision: 1, reason: 'no' } }, bearer('ci'))
-  const { text } = await open.get('/metrics')
-  t.match(text, /^changewell_failing_programs 1$/m)
-  t.notMatch(text, 'hidden')
-  t.match((await open.get('/metrics', bearer('ci'))).text, '{tenant="hidden",program="web"} 1')
+t.test('hides the names of tenants from callers with only the role metrics of anonymous callers', async (t) => {
+  const writer = { read: ['own'], write: ['own'] }
+  const identities = {
+    ci: { write: ['*'], read: ['*'], admin: true, metrics: true },
+    auditor: { read: ['*'] },
+    team: writer,
+    monitoring: { ...writer, metrics: true },
+  }
+  const { config } = files(t, { tokens: [...Object.keys(identities), 'unlisted', 'by-rule'], policy: { anonymous: { metrics: true }, identities } })
+  const { node, admin, create } = await secure(t, config, { caller: bearer('ci') })
+  await node.post('/imports', { changes: [{ type: 'tenant-create', tenant: 'hidden' }] }, admin)
+  await node.post('/tenants/hidden/consumers', { name: 'web', revision: 0, rejected: { revision: 1, reason: 'no' } }, admin)
+  t.ok((await node.put('/rules/user:by-rule', { metrics: true }, admin)).status < 300)
+  const token = await create('team', writer)
+  const scraper = { metrics: true }
+  const withoutNames = {
+    anonymous: {},
+    'an identity in the policy': bearer('team'),
+    'another identity': bearer('unlisted'),
+    'a token': token,
+    'a token from a token': await create('from-token', scraper, token),
+    'a token from an identity': await create('from-team', scraper, bearer('team')),
+  }
+  for (const [name, caller] of Object.entries(withoutNames)) {
+    const { text } = await node.get('/metrics', caller)
+    t.match(text, /^changewell_failing_programs 1$/m, name)
+    t.notMatch(text, /hidden|"web"/, name)
+  }
+  const withNames = {
+    'a reader of all tenants': bearer('auditor'),
+    'an identity in the policy': bearer('monitoring'),
+    'an identity with a rule': bearer('by-rule'),
+    'a token from an administrator': await create('prometheus', scraper),
+    'a token from an identity': await create('from-monitoring', scraper, bearer('monitoring')),
+  }
+  for (const [name, caller] of Object.entries(withNames)) {
+    t.match((await node.get('/metrics', caller)).text, '{tenant="hidden",program="web"} 1', name)
+  }
 })
 
 t.test('gives a branch with many children no larger share', async (t) => {

@@ -8,6 +8,8 @@ export class Policy {
   readonly #anonymous: Rights
   readonly #identities: ReadonlyMap<string, Rights>
   readonly #defaultRights: Rights
+  readonly #ownGrants: ReadonlyMap<string, Grant>
+  readonly #defaultGrant: Grant
 
   /** @param defaults rights of authenticated callers that are not in `identities` */
   constructor (anonymous: Grant, identities: ReadonlyMap<string, Grant>, defaults: Grant = noRights) {
@@ -16,11 +18,18 @@ export class Policy {
     this.#anonymous = new Rights(anonymous)
     this.#identities = new Map([...identities].map(([name, grant]) => [name, withAnonymous(grant)]))
     this.#defaultRights = withAnonymous(defaults)
+    this.#ownGrants = identities
+    this.#defaultGrant = defaults
   }
 
   /** @param identity null for an anonymous caller */
   rightsOf (identity: string | null): Rights {
     return identity === null ? this.#anonymous : this.#identities.get(identity) ?? this.#defaultRights
+  }
+
+  /** Returns the rights of an identity without those of anonymous callers. */
+  ownGrantOf (identity: string): Grant {
+    return this.#ownGrants.get(identity) ?? this.#defaultGrant
   }
 
   get names (): string[] {

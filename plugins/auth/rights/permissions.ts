@@ -120,6 +120,29 @@ export class Permissions {
     return new Rights(mergeGrants(this.ofLocal(null).rights.grant, grant))
   }
 
+  /** Returns false if a caller has the role `metrics` only because anonymous callers have it. */
+  hasOwnMetrics (principal: Principal): boolean {
+    switch (principal.kind) {
+      case 'anonymous': return false
+      case 'token': return this.#hasTokenMetrics(principal.hash)
+      case 'issuer': return this.#ofSubjects(principal.credential.subjects).metrics
+      default: return this.#hasLocalMetrics(principal.identity)
+    }
+  }
+
+  #hasTokenMetrics (hash: string): boolean {
+    const token = this.records.tokenByHash(hash)
+    if (token === undefined || !this.ofToken(token).grant.metrics) return false
+    // A local sponsor can also pass on the rights of anonymous callers.
+    const { sponsor } = this.records.lineOf(token).at(-1)!
+    return sponsor === undefined || sponsor.source === 'issuer' || this.#hasLocalMetrics(sponsor.name)
+  }
+
+  #hasLocalMetrics (identity: string): boolean {
+    if (this.#files.isConfigured && this.#files.policy.value.ownGrantOf(identity).metrics) return true
+    return this.trust.isValid && this.#ofSubjects([localSubject(identity)]).metrics
+  }
+
   #ofSecret (hash: string): Standing | null {
     const token = this.records.tokenByHash(hash)
     if (token === undefined) return null
