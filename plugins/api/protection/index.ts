@@ -3,13 +3,12 @@ import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import type { Static } from 'typebox'
 import { Type } from '../../../lib/schema-type.ts'
-import { tenantRoles } from '../../../model/access.ts'
 import { assertClusterVersion } from '../../../model/cluster-version.ts'
 import { isDecimal, isWithin, validateCollectionName, validateMessage } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Freeze, GuardChange, GuardedTenant } from '../../../model/protection.ts'
-import { patternIsBelow } from '../../../model/tenant-pattern.ts'
 import { asOfNow, holderOf } from '../../../storage/rows/guards.ts'
+import { visibleGuards } from '../../auth/visibility/visible-guards.ts'
 import { checkFault, rejectConditions } from '../../http/checks.ts'
 import { consistencyQuery, problems, tenantParams } from '../../http/route-schemas.ts'
 import { isVisible } from '../../proposals/permitted.ts'
@@ -33,22 +32,22 @@ async function protectionRoutes (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'listProtections',
       summary: 'List protections and freezes',
-      description: 'Returns the entries of the tenants on which the caller has a role, and those of their ancestors. Administrators get all.',
+      description: 'Returns the entries of the tenants on which the caller has a role, and those of their ancestors. A star in a pattern stands only for the ancestors of existing tenants. Administrators get all.',
       tags,
       querystring: consistencyQuery,
       response: { 200: guardList, ...problems },
     },
   }, async (request) => {
     if (request.query.consistency === 'linearizable') await raft.readBarrier()
-    const access = app.access.of(request)
-    const patterns = tenantRoles.flatMap((role) => access.grant[role] ?? [])
-    const isShown = ({ tenant }: GuardedTenant): boolean => access.isAdmin ||
-      tenantRoles.some((role) => access.can(role, tenant)) ||
-      patterns.some((pattern) => patternIsBelow(pattern, tenant))
-    return {
-      protections: current(database.settings.protections).filter(isShown),
-      freezes: currentFreezes().filter(isShown).map(renderFreeze),
-    }
+    return await app.responses.inTurn(request, async () => {
+      app.access.recheck(request)
+      const access = app.access.of(request)
+      const [protections, freezes] = [current(database.settings.protections), currentFreezes()]
+      return {
+        protections: await visibleGuards(access, database.catalog, protections),
+        freezes: (await visibleGuards(access, database.catalog, freezes)).map(renderFreeze),
+      }
+    })
   })
 
   app.put('/tenants/:tenant/protection', {
