@@ -8,8 +8,9 @@ import { groupBy } from '../lib/group-by.ts'
 import { erasedText } from '../model/proposal-record.ts'
 import type { ReviewNote } from '../model/review-note.ts'
 import { valueFaultOf, type ValueFault } from '../model/sealed/faults.ts'
-import { hiddenText, isSealed, shownValue } from '../model/sealed/format.ts'
+import { isSealed, shownValue } from '../model/sealed/format.ts'
 import { deletionsText, isDeletion } from './differences.ts'
+import { hideUnsealed } from './hide-unsealed.ts'
 import { describeLostKeys } from './lost-keys.ts'
 import type { ProposalDetails, ProposalEffects } from './responses.ts'
 import { findingSentences, isValueFault, type Finding } from './value-faults.ts'
@@ -81,9 +82,13 @@ export function effectiveLines ({ changes }: Proposal, { differences = [] }: Eff
     return keys.length === 0 ? [] : { ...group, keys }
   })
   // The effects omit a long sealed value.
-  const sealed = new Set(changes.filter(({ data = '' }) => isSealed(data)).map(nameOf))
-  const linesOf = (collection: string, keys: Group['keys']): string[] => keys.slice(0, keysMax).map((each) => (
-    lineOf(each, isSealed(each.afterJson ?? '') || sealed.has(nameOf({ tenant: each.from ?? '', collection, key: each.key })))))
+  const sealed = new Map<string, string>()
+  for (const { collection, key, before, inherited, data } of changes) {
+    const json = [before, inherited, data].find((each) => each !== undefined && isSealed(each))
+    if (json !== undefined) sealed.set(JSON.stringify([collection, key]), json)
+  }
+  const linesOf = (collection: string, keys: Group['keys']): string[] => (
+    keys.slice(0, keysMax).map((each) => lineOf(each, sealed.get(JSON.stringify([collection, each.key])))))
   const shown = groups.slice(0, groupsMax).map(({ collection, tenants, tenantsCount, keys }) => ({
     heading: `${collection} in ${shortList(tenants, tenantsCount)}`,
     lines: [...linesOf(collection, keys), ...keys.length > keysMax ? [`and ${count(keys.length - keysMax, 'more key')}`] : []],
@@ -92,9 +97,8 @@ export function effectiveLines ({ changes }: Proposal, { differences = [] }: Eff
   return shown
 }
 
-function lineOf ({ key, type, beforeJson, afterJson, from }: Group['keys'][number], getsSealed: boolean): string {
-  const old = getsSealed && beforeJson !== undefined && !isSealed(beforeJson) ? `"${hiddenText}"` : beforeJson
-  const [before, after] = [old, afterJson].map((json) => {
+function lineOf ({ key, type, beforeJson, afterJson, from }: Group['keys'][number], sealedJson: string | undefined): string {
+  const [before, after] = hideUnsealed(beforeJson, afterJson, sealedJson).map((json) => {
     const text = json === undefined ? undefined : shownValue(json)
     return text === undefined || text.length > valueLengthMax ? 'a long value' : text
   })

@@ -2,6 +2,7 @@ import { structuredPatch } from 'diff'
 import { useMemo } from 'preact/hooks'
 import { indentJson } from '../../model/json/json-text.ts'
 import { readEnvelope, shownValue } from '../../model/sealed/format.ts'
+import { hideUnsealed } from '../../presentation/hide-unsealed.ts'
 import { splitLines } from './text/split-lines.ts'
 import { layoutOf, textOf, withoutLayout } from './text/text-value.ts'
 
@@ -13,9 +14,9 @@ interface Props {
   after: string | undefined
 }
 
-/** Shows the lines that differ between two values. A sealed value is one line with its recipients. */
+/** Shows the lines that differ between two values. A sealed value is one line, and hides the other value. */
 export function DiffView ({ before, after }: Props) {
-  const hunks = useMemo(() => hunksOf(before, after).map(splitLines), [before, after])
+  const hunks = useMemo(() => hunksOf(...hideUnsealed(before, after)).map(splitLines), [before, after])
   if (hunks.length === 0) return <p class='empty'>The values are equal.</p>
   return (
     <pre class='diff' tabIndex={0} aria-label='Differences'>

@@ -1,7 +1,8 @@
 import { isDeletion } from '../../presentation/differences.ts'
+import { hideUnsealed } from '../../presentation/hide-unsealed.ts'
 import type { ProposalDetails } from '../../presentation/responses.ts'
 import { valueFaultOf, type ValueFault } from '../../model/sealed/faults.ts'
-import { hiddenText, isSealed } from '../../model/sealed/format.ts'
+import { isSealed } from '../../model/sealed/format.ts'
 import { updateText } from '../api/change.ts'
 import { Details } from './details.tsx'
 import { DiffView } from './diff-view.tsx'
@@ -36,10 +37,7 @@ interface Props {
 
 /** One change with its differences, and with all that the values do not show. */
 export function Difference ({ change, name, openLengthMax, isErased = false }: Props) {
-  const old = change.before ?? change.inherited
-  const after = change.data ?? change.inherited
-  // A value that gets sealed is a secret.
-  const before = old !== undefined && !isSealed(old) && isSealed(after ?? '') ? JSON.stringify(hiddenText) : old
+  const [before, after] = hideUnsealed(change.before ?? change.inherited, change.data ?? change.inherited)
   const length = (before?.length ?? 0) + (after?.length ?? 0)
   const kind = kindOf(change)
   const warning = sealWarningOf(change)

@@ -15,30 +15,33 @@ export interface Difference {
   type: 'added' | 'changed' | 'removed'
 }
 
+export interface Layout {
+  /** True for line diffs of texts. Programs that read a pipe expect one line for each changed member. */
+  comparesLines?: boolean
+  /** True if a pipe gets the names of members as they are, also with line breaks. */
+  isExact?: boolean
+}
+
 const signs = { added: ['+', 'green'], changed: ['~', 'yellow'], removed: ['-', 'red'] } as const
 
-/**
- * Describes a difference in one or more lines.
- *
- * @param comparesLines true for line diffs of texts. Programs that read a pipe expect one line for each changed member.
- */
-export function describeDifference (
-  { name, type, before, after }: Difference, comparesLines = Boolean(stdout.isTTY)
-): string {
+/** Describes a difference in one or more lines. */
+export function describeDifference ({ name, type, before, after }: Difference, layout?: Layout): string {
   const [sign, color] = signs[type]
   const head = styled(color, `${sign} ${inLine(name)}`)
   if (type === 'added' && after != null) return `${head}: ${startOf(after.bytes.toString())}\n`
-  return `${head}\n${type === 'changed' && before != null ? describeValues(before, after!, comparesLines) : ''}`
+  return `${head}\n${type === 'changed' && before != null ? describeValues(before, after!, layout) : ''}`
 }
 
 /** Describes the difference of two values in indented lines. */
-export function describeValues (before: RawJson, after: RawJson, comparesLines = Boolean(stdout.isTTY)): string {
+export function describeValues (before: RawJson, after: RawJson, layout: Layout = {}): string {
+  const { comparesLines = Boolean(stdout.isTTY), isExact = false } = layout
+  const shown = (line: string): string => isExact && !stdout.isTTY ? line : inLine(line)
   const { lines, texts } = valueChanges(before.bytes, after.bytes, comparesLines)
   if (lines.length + texts.length === 0) return describeEqual(before, after)
-  return `${lines.map((line) => `    ${inLine(line)}\n`).join('')}${describeTexts(texts)}`
+  return `${lines.map((line) => `    ${shown(line)}\n`).join('')}${describeTexts(texts)}`
 }
 
-/** Like `describeValues`, but shortens and hides nothing. */
+/** Like `describeValues`, but shortens nothing. */
 export function describeWholeValues (before: RawJson, after: RawJson): string {
   const { lines, texts } = valueChanges(before.bytes, after.bytes, true, Infinity)
   if (lines.length + texts.length === 0) return describeEqual(before, after)

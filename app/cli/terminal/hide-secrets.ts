@@ -1,14 +1,34 @@
 /* A chat, a pull request and the log of a job have other readers than the cluster. */
 import { splitMembers } from '../../../model/json/envelope.ts'
+import { RawJson } from '../../../model/json/raw-json.ts'
 import { hiddenText, isSealed } from '../../../model/sealed/format.ts'
 import { looksSecret } from '../../../model/sealed/looks-secret.ts'
 
 type Versions = Array<Buffer | undefined>
 
+interface Values {
+  /** Undefined unless the values are those of a key. */
+  key?: string | undefined
+  before?: RawJson | null | undefined
+  inherited?: RawJson | undefined
+  data?: RawJson | undefined
+  after?: RawJson | null | undefined
+}
+
+const valueNames = ['before', 'inherited', 'data', 'after'] as const
+
 /** Each level reads the text again. */
 const depthMax = 8
 
 const [hidden, otherHidden] = [hiddenText, '<hidden, changed>'].map((text) => Buffer.from(JSON.stringify(text)))
+
+/** Returns a change with the values that a plan may show. test/sealed/plans.test.ts checks this for each command. */
+export function shownInPlan<Change extends Values> (change: Change): Change {
+  if (change.key === undefined) return change
+  const names = valueNames.filter((name) => change[name] != null)
+  const shown = hideSecrets(change.key, names.map((name) => change[name]!.bytes))
+  return { ...change, ...Object.fromEntries(names.map((name, at) => [name, new RawJson(shown[at]!)])) }
+}
 
 /**
  * Replaces the secrets in the versions of a value with placeholders, which differ if the secrets do. If one version is

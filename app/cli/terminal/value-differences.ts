@@ -1,7 +1,8 @@
 import { RawJson } from '../../../model/json/raw-json.ts'
 import { splitMembers } from '../../../model/json/envelope.ts'
 import { quote } from '../../../model/json/scanner.ts'
-import { hiddenText, isSealed, readEnvelope, shownValue } from '../../../model/sealed/format.ts'
+import { isSealed, readEnvelope, shownValue } from '../../../model/sealed/format.ts'
+import { hideUnsealed } from '../../../presentation/hide-unsealed.ts'
 
 /** Maximum length of a value in a description. */
 const shownMax = 60
@@ -42,10 +43,11 @@ export function valueChanges (before: Buffer, after: Buffer, findsTexts: boolean
     }
   }
   if (before.equals(after)) return found
-  // A value that gets sealed is a secret.
-  if (isSealed(after) && !isSealed(before)) found.lines.push(`"${hiddenText}" → ${shown(after)}`)
-  else if (isEnvelope(before) || isEnvelope(after)) found.lines.push(`${shown(before)} → ${shown(after)}`)
-  else compare(before, after, '')
+  if (isSealed(before) !== isSealed(after) || isEnvelope(before) || isEnvelope(after)) {
+    found.lines.push(hideUnsealed(before.toString(), after.toString()).map((json) => startOf(json, lengthMax)).join(' → '))
+  } else {
+    compare(before, after, '')
+  }
   return found
 }
 

@@ -1,6 +1,6 @@
 import { RawJson } from '../../../model/json/raw-json.ts'
 import { describeDifference } from '../terminal/difference.ts'
-import { hideSecrets } from '../terminal/hide-secrets.ts'
+import { shownInPlan } from '../terminal/hide-secrets.ts'
 import { creationsOf, targetOf } from './changes.ts'
 import type { Change } from '../api/change.ts'
 import type { CurrentValues } from './compare-with-cluster.ts'
@@ -21,8 +21,8 @@ export function describeChanges (changes: Change[], current: CurrentValues): str
     const name = targetOf(change)
     if (change.type === 'delete') return describeDifference({ name, type: 'removed' })
     if (change.type !== 'put') return describeDifference({ name: `${name}/`, type: 'added' })
-    const versions = hideSecrets(change.key!, [current.get(change.ifRevision!), change.data])
-    const [before, after] = versions.map((json) => json && new RawJson(json))
+    const [old, wanted] = [current.get(change.ifRevision!), change.data].map((json) => json && new RawJson(json))
+    const { before, after } = shownInPlan({ key: change.key, before: old, after: wanted })
     if (change.ifRevision === 0) return describeDifference({ name, type: 'added', after })
     return before === undefined ? `~ ${name}\n` : describeDifference({ name, type: 'changed', before, after })
   }).join('')

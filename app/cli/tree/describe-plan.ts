@@ -6,7 +6,7 @@ import { renderChange } from '../api/change.ts'
 import { nameOf } from '../api/item.ts'
 import { describeReach, type Reach } from '../api/reach.ts'
 import { describeDifference, type Difference } from '../terminal/difference.ts'
-import { hideSecrets } from '../terminal/hide-secrets.ts'
+import { shownInPlan } from '../terminal/hide-secrets.ts'
 import { startOf, valueChanges } from '../terminal/value-differences.ts'
 import { isRemoval, type HeldChange, type Plan, type PlannedChange } from './plan.ts'
 
@@ -83,9 +83,8 @@ export function subjectOf ({ tenant, collection, key, pattern, shared, ring }: O
 function differenceOf (change: PlannedChange): Difference {
   const name = subjectOf(change)
   if (isRemoval(change)) return { name, type: 'removed' }
-  const versions = [change.before, change.data ?? change.schema ?? undefined]
-  const shown = change.key === undefined ? versions : hideSecrets(change.key, versions)
-  const [before, after] = shown.map((json) => json && new RawJson(json))
+  const [old, wanted] = [change.before, change.data ?? change.schema ?? undefined].map((json) => json && new RawJson(json))
+  const { before, after } = shownInPlan({ key: change.key, before: old, after: wanted })
   return before === undefined ? { name, type: 'added', after } : { name, type: 'changed', before, after }
 }
 

@@ -1,8 +1,9 @@
 import { escapeLine } from '../../../lib/escape-controls.ts'
-import { RawJson } from '../../../model/json/raw-json.ts'
+import type { RawJson } from '../../../model/json/raw-json.ts'
+import { hideUnsealed } from '../../../presentation/hide-unsealed.ts'
 import { nameOf } from '../api/item.ts'
 import { expiryNote, withNote } from '../terminal/expiry.ts'
-import { hideSecrets } from '../terminal/hide-secrets.ts'
+import { shownInPlan } from '../terminal/hide-secrets.ts'
 import { startOf, valueChanges } from '../terminal/value-differences.ts'
 import { describeChange, type ListedChange } from './listed-changes.ts'
 
@@ -16,10 +17,10 @@ export type LineChange = ListedChange & {
 
 /** Describes a change in one line without secrets, styles and control characters, such as `~ acme/env/A: 4 → 8`. */
 export function changeLine (change: LineChange): string {
-  return exactChangeLine({ ...change, ...shownValues(change) })
+  return exactChangeLine(shownInPlan(change))
 }
 
-/** Like `changeLine`, but hides only a value that gets sealed. */
+/** Like `changeLine`, but hides only a value that replaces a sealed one, or that gets sealed. */
 export function exactChangeLine (change: LineChange): string {
   const { type, from, rollout, lease } = change
   const isOverride = rollout !== undefined && lease !== undefined
@@ -28,16 +29,10 @@ export function exactChangeLine (change: LineChange): string {
 }
 
 /** Returns a note such as `inherits 100 again from acme` for the deletion of an override. */
-export function inheritanceNote ({ inherited, inheritedFrom }: LineChange): string | undefined {
-  return inherited && `inherits ${shown(inherited)} again from ${inheritedFrom}`
-}
-
-/** Returns the values of a change with placeholders for secrets. */
-export function shownValues (change: LineChange): Pick<LineChange, 'before' | 'inherited' | 'data'> {
-  if (change.type !== 'put' && change.type !== 'delete') return change
-  const names = (['before', 'inherited', 'data'] as const).filter((name) => change[name] !== undefined)
-  const shown = hideSecrets(change.key ?? '', names.map((name) => change[name]!.bytes))
-  return Object.fromEntries(names.map((name, at) => [name, new RawJson(shown[at]!)]))
+export function inheritanceNote ({ before, inherited, inheritedFrom }: LineChange): string | undefined {
+  if (inherited === undefined) return undefined
+  const [json] = hideUnsealed(inherited.bytes.toString(), before?.bytes.toString())
+  return `inherits ${startOf(json)} again from ${inheritedFrom}`
 }
 
 function describe (change: LineChange): string {

@@ -11,6 +11,7 @@ import { shownValue } from '../../../model/sealed/format.ts'
 import { nameOf } from '../api/item.ts'
 import { describeDifference, describeWholeValues } from '../terminal/difference.ts'
 import { expiryNote, withNote } from '../terminal/expiry.ts'
+import { shownInPlan } from '../terminal/hide-secrets.ts'
 import { eventText } from '../terminal/rollout-text.ts'
 import { table } from '../terminal/table.ts'
 import { timeText } from '../terminal/time.ts'
@@ -39,8 +40,10 @@ export function describeProposal (proposal: Proposal, effects?: ProposalEffects)
   ].join('\n')
 }
 
-export function describeChanges ({ changes, erasedAt }: Proposal): string {
-  return erasedAt === undefined ? withinWholeWrite(changes).map(describeChange).join('') : changes.map(headOf).join('')
+/** While a proposal is open, its reviewer must also see the values that look like secrets. */
+export function describeChanges ({ changes, state, erasedAt }: Proposal): string {
+  if (erasedAt !== undefined) return changes.map(headOf).join('')
+  return withinWholeWrite(changes).map((change) => describeChange(state === 'open' ? change : shownInPlan(change))).join('')
 }
 
 export function withTexts ({ changes, ...proposal }: Proposal): ProposalDetails<string> {

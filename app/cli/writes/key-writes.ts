@@ -11,7 +11,7 @@ import { writeIfLocked } from './if-lock.ts'
 import { printRevision } from '../terminal/print-revision.ts'
 import { timeText } from '../terminal/time.ts'
 import { renderChange, type Change } from '../api/change.ts'
-import { printWarning } from '../terminal/print-warning.ts'
+import { printLongWarning, printWarning } from '../terminal/print-warning.ts'
 import { keyWords, type Target } from '../api/target.ts'
 import { findEffective, inheritedFrom, inheriting, type EffectiveValue } from '../api/inheritance.ts'
 import { toJsonText } from '../api/raw-json.ts'
@@ -20,7 +20,6 @@ import { openStreamCall, RejectedError } from '../api/call.ts'
 import { PendingChanges } from '../api/pending-changes.ts'
 import { keyPath } from '../api/paths.ts'
 import { endText, isTemporary } from '../terminal/expiry.ts'
-import { shownValues } from './change-line.ts'
 import { describeChange, type ListedChange } from './listed-changes.ts'
 import { isSubmission, isSubmitted, postWrite, type SubmitOptions } from '../api/post-write.ts'
 import { printStaging } from '../terminal/staging.ts'
@@ -82,7 +81,7 @@ async function warnAboutReplacedValue (target: Target, key: string, options: Wri
   const current = await findEffective(await openStreamCall(options.url), target, key)
   if (current === null || inheritedFrom(current) !== undefined) return
   if (hasPermanentValue(current) && !expiry.keepPrevious) {
-    printWarning('this replaces a permanent value, which does not return when the key expires. With --for, it would return. ' +
+    printLongWarning('this replaces a permanent value, which does not return when the key expires. With --for, it would return. ' +
       `To restore it, run changewell undo with the revision of this write.\nOr run: changewell revert ${keyWords(target, key)} --at ${current.revision}`)
   } else if (!hasPermanentValue(current) && expiry.keepPrevious) {
     printWarning(`the current value does not return, because it ends ${endText(current)}. The key is deleted when the new value ends.`)
@@ -167,12 +166,8 @@ export async function previewChanges (changes: Change[], options: WriteOptions):
   }
   const reach = await readReach(url, changes)
   if (json) stdout.write(`${withReach(`{"changes":[${listed.map(toJsonText).join()}]}`, reach)}\n`)
-  else stdout.write(`${listed.map(describeWithoutSecrets).join('')}${describeReach(reach)}Nothing was written.\n`)
+  else stdout.write(`${listed.map(describeChange).join('')}${describeReach(reach)}Nothing was written.\n`)
   printStaging(checked)
-}
-
-function describeWithoutSecrets (change: ListedChange): string {
-  return describeChange({ ...change, ...shownValues(change) })
 }
 
 function currentFields (current: EffectiveValue | null, type: Change['type']): Partial<ListedChange> {

@@ -4,8 +4,9 @@ import type { RawJson } from '../../../model/json/raw-json.ts'
 import type { PlanNotes } from '../../../model/plan-note.ts'
 import { describeNotes } from '../../../presentation/plan-notes.ts'
 import type { PromotionSource } from '../../../model/types.ts'
-import { describeDifference, describeValues } from '../terminal/difference.ts'
+import { describeDifference, describeValues, type Layout } from '../terminal/difference.ts'
 import { inLine } from '../terminal/guard.ts'
+import { shownInPlan } from '../terminal/hide-secrets.ts'
 import { printWarning } from '../terminal/print-warning.ts'
 import { shellWord } from '../../../lib/shell-word.ts'
 import { nameOf } from '../api/item.ts'
@@ -19,8 +20,17 @@ type PlannedChange = Undo<RawJson>['changes'][number] & Promotion<RawJson>['chan
 /** A change in the response to a revert, an undo or a promotion, or in the history of a tenant. */
 export type ListedChange = Omit<PlannedChange, keyof Expiry> & Expiry
 
-/** @param comparesLines see `describeDifference` */
-export function describeChange (change: ListedChange, comparesLines?: boolean): string {
+/** Describes a change of a plan. */
+export function describeChange (change: ListedChange): string {
+  return describe(shownInPlan(change))
+}
+
+/** Describes a change of the history, where people look for earlier values. Hides no value that only looks secret. */
+export function describePastChange (change: ListedChange): string {
+  return describe(change, { comparesLines: true })
+}
+
+function describe (change: ListedChange, layout?: Layout): string {
   const { type, tenant, collection, key, before, data, inheritedFrom, inherited } = change
   const name = withNote(nameOf(tenant, collection, key), expiryNote(change, type === 'delete'))
   if (type.endsWith('-create')) return describeDifference({ name: `${name}/`, type: 'added' })
@@ -33,19 +43,20 @@ export function describeChange (change: ListedChange, comparesLines?: boolean): 
     const head = `${name} (${isDeleted ? 'inherits again from' : 'overrides'} ${inheritedFrom})`
     const [old, after] = isDeleted ? [before, inherited] : [inherited, data]
     return describeDifference({ name: head, type: isDeleted ? 'removed' : 'added' }) +
-      (after === undefined ? '' : describeValues(old!, after, comparesLines))
+      (after === undefined ? '' : describeValues(old!, after, layout))
   }
   if (type === 'delete') return describeDifference({ name, type: 'removed' })
   if (before === undefined) return describeDifference({ name: key === undefined ? `${name}/ (event)` : name, type: 'added', after: data })
-  return describeDifference({ name, type: 'changed', before, after: data }, comparesLines)
+  return describeDifference({ name, type: 'changed', before, after: data }, layout)
 }
 
 /** Puts an inherited value that applies again on lines of its own, because programs read the name of the key. */
-export function describeUndoChange ({ inheritedFrom, ...change }: ListedChange): string {
-  if (inheritedFrom === undefined) return describeChange(change)
+export function describeUndoChange (planned: ListedChange): string {
+  const { inheritedFrom, ...change } = shownInPlan(planned)
+  if (inheritedFrom === undefined) return describe(change)
   const { before, inherited } = change
   const values = inherited === undefined ? '' : describeValues(before!, inherited)
-  return `${describeChange(change)}    inherits again from ${inLine(inheritedFrom)}\n${values}`
+  return `${describe(change)}    inherits again from ${inLine(inheritedFrom)}\n${values}`
 }
 
 function describeUpdate (data: RawJson): string {
@@ -73,7 +84,7 @@ export function earlierStateLine (words: string[]): string {
 
 /** Prints the notes of a revert or an undo as warnings. */
 export function printNotes (notes: Partial<PlanNotes>): void {
-  for (const sentence of describeNotes(notes)) printWarning(inLine(sentence))
+  for (const sentence of describeNotes(notes)) printWarning(sentence)
 }
 
 /** Returns true if the change creates the place itself. No revert can undo that. */

@@ -1,8 +1,11 @@
 import { isUncertain } from '../../../clients/node/src/error.ts'
 import type { Undo } from '../../../presentation/responses.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
+import { RawJson } from '../../../model/json/raw-json.ts'
 import { describeNewState } from '../../../model/plan-note.ts'
 import type { Problems } from '../../../model/problem.ts'
+import type { Violation } from '../../../model/schema-violation.ts'
+import { hiddenText, isSealed } from '../../../model/sealed/format.ts'
 import { describeNotes } from '../../../presentation/plan-notes.ts'
 import { count } from '../../../lib/amounts.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
@@ -81,12 +84,21 @@ function commandsAfter (error: ExplainedError): string {
 
 /** Returns the texts that tell people what an undo leaves, and which schemas its values violate. */
 export function warningsOf (undo: Undo): string[] {
-  const { undone: { events }, newState, violations, truncated } = undo
+  const { undone: { events }, newState, truncated = false } = undo
+  const violations = undo.violations.map((violation) => withoutUnsealedValue(violation, undo))
   const warnings = describeNotes(undo).map(escapeLine)
   if (newState !== undefined) warnings.push(escapeLine(describeNewState(newState)))
   if (undo.undone.isPart) warnings.push('The write has also changed other tenants, which this undo leaves as they are.')
   if (events > 0) warnings.push(`The write has ${count(events, 'event')}, which no undo takes back.`)
-  if (violations.length > 0) warnings.push(`The restored values violate a schema:${listViolations(undo)}`)
+  if (violations.length > 0) warnings.push(`The restored values violate a schema:${listViolations({ violations, truncated })}`)
   else if (truncated) warnings.push('The restored values could not be checked against their schemas.')
   return warnings
+}
+
+/** The value that replaces a sealed one is a secret. */
+function withoutUnsealedValue (violation: Violation, { changes }: Undo): Violation {
+  const { before = null } = changes.find(({ tenant, collection, key }) => (
+    tenant === violation.tenant && collection === violation.collection && key === violation.key)) ?? {}
+  const json = before instanceof RawJson ? before.bytes : JSON.stringify(before)
+  return isSealed(json) ? { ...violation, excerpt: hiddenText } : violation
 }

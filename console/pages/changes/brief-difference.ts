@@ -1,4 +1,4 @@
-import { hiddenText, isSealed } from '../../../model/sealed/format.ts'
+import { hideUnsealed } from '../../../presentation/hide-unsealed.ts'
 import type { PastChange } from '../../api/reached.ts'
 import { excerptsOf } from '../compare/excerpts.ts'
 
@@ -11,9 +11,7 @@ export interface BriefDifference {
 type Values = Pick<PastChange, 'before' | 'data' | 'inherited' | 'inheritedFrom'>
 
 export function briefDifference ({ before: old, data, inherited, inheritedFrom }: Values): BriefDifference {
-  const after = data ?? inherited
-  // A value that gets sealed is a secret.
-  const before = old !== undefined && !isSealed(old) && isSealed(after ?? '') ? JSON.stringify(hiddenText) : old
+  const [before, after] = hideUnsealed(old, data ?? inherited)
   const values = [...new Set([before, after])].filter((json) => json !== undefined)
   const excerpts = excerptsOf(values)
   const [left, right] = [before === after ? undefined : before, after].map((json) => excerpts[values.indexOf(json!)])

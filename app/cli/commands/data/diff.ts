@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 import { RawJson } from '../../../../model/json/raw-json.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { describeDifference, type Difference } from '../../terminal/difference.ts'
+import { shownInPlan } from '../../terminal/hide-secrets.ts'
 import { inheriting, isTopLevel, ownOption } from '../../api/inheritance.ts'
 import {
   findCurrentPlace, findPastPlace, findRenamed, identify, meaningsOf, readPlace, throwMissing,
@@ -23,6 +24,8 @@ interface Options {
   own?: true
   json?: true
 }
+
+type KeyDifference = Difference & { key: string | undefined }
 
 export default function diff (command: Command): void {
   addNodeOptions(command)
@@ -69,7 +72,7 @@ async function run (
     compare(await read(from, old), await read(to, current))
   differences.sort((a, b) => a.name < b.name ? -1 : 1)
   if (json) stdout.write(`{"differences":[${differences.map(withPatch).map(toJsonText).join()}]}\n`)
-  else for (const difference of differences) stdout.write(describeDifference(difference))
+  else for (const difference of differences) stdout.write(describeDifference(shownInPlan(difference), { isExact: true }))
   const present = [old === undefined && from.place, current === undefined && to.place].flatMap((place) => place || [])
   await pending?.warn(present.map((place) => (
     { ...place, hasChildren: place.collection === undefined, inherits: !own })))
@@ -103,7 +106,7 @@ type State = [place: Place | null, moment: Moment | undefined]
 /** Compares two states of one place, and reads only the keys that were written between them. Null if this fails. */
 async function compareChanged (
   send: StreamCall, [from, old]: State, [to, current]: State
-): Promise<Difference[] | null> {
+): Promise<KeyDifference[] | null> {
   if (from === null || from.tenantId !== to?.tenantId || from.collection !== to.collection) return null
   if (old === undefined && current === undefined) return null
   // A name can refer to another tenant in the next request.
@@ -125,20 +128,20 @@ async function compareChanged (
   }
 }
 
-function withPatch (difference: Difference): object {
+function withPatch ({ key, ...difference }: KeyDifference): object {
   const { type, before, after } = difference
   return type === 'changed' ? { ...difference, patch: jsonPatch(before!.bytes, after!.bytes) } : difference
 }
 
-function compare (old: Map<string, Entry>, current: Map<string, Entry>): Difference[] {
-  const differences: Difference[] = []
-  for (const [id, { name, data }] of current) {
+function compare (old: Map<string, Entry>, current: Map<string, Entry>): KeyDifference[] {
+  const differences: KeyDifference[] = []
+  for (const [id, { name, key, data }] of current) {
     const before = old.get(id)?.data
-    if (before === undefined) differences.push({ name, type: 'added', ...(data === null ? {} : { before: null, after: data }) })
-    else if (before !== null && !before.bytes.equals(data!.bytes)) differences.push({ name, type: 'changed', before, after: data })
+    if (before === undefined) differences.push({ name, key, type: 'added', ...(data === null ? {} : { before: null, after: data }) })
+    else if (before !== null && !before.bytes.equals(data!.bytes)) differences.push({ name, key, type: 'changed', before, after: data })
   }
-  for (const [id, { name, data }] of old) {
-    if (!current.has(id)) differences.push({ name, type: 'removed', ...(data === null ? {} : { before: data, after: null }) })
+  for (const [id, { name, key, data }] of old) {
+    if (!current.has(id)) differences.push({ name, key, type: 'removed', ...(data === null ? {} : { before: data, after: null }) })
   }
   // The place itself has the empty name.
   return differences.filter(({ name }) => name !== '')
@@ -147,6 +150,7 @@ function compare (old: Map<string, Entry>, current: Map<string, Entry>): Differe
 interface Entry {
   /** The names of tenants and collections end with a slash. */
   name: string
+  key: string | undefined
   /** Null for a tenant or a collection. */
   data: RawJson | null
   isChangedOnly: boolean
@@ -170,7 +174,7 @@ async function readEntries (
     const parts = [...parents, value?.key ?? ''].filter((part) => part !== undefined)
     const name = parts.filter((part, index) => part !== '' || index === parts.length - 1).join('/')
     const data = value === undefined ? null : new RawJson(value.data)
-    entries.set(JSON.stringify(parts), { name, data, isChangedOnly })
+    entries.set(JSON.stringify(parts), { name, key: value?.key, data, isChangedOnly })
   }
   return entries
 }

@@ -19,7 +19,7 @@ import { boundOf, describeMissing, type HistoryChange as Change, type HistoryPag
 import { ReviewRecords } from '../../api/review-records.ts'
 import { nameOf } from '../../api/item.ts'
 import { tenantPath } from '../../api/paths.ts'
-import { createsPlace, describeChange, describePromotion, parseWithChanges } from '../../writes/listed-changes.ts'
+import { createsPlace, describePastChange, describePromotion, parseWithChanges } from '../../writes/listed-changes.ts'
 import { HistoryGuards } from './history-guards.ts'
 import { HistoryHints } from './history-hints.ts'
 import { readRollouts } from './history-rollouts.ts'
@@ -212,7 +212,7 @@ function signedChange (changes: Change[]): Change {
 }
 
 function describeWithSource (change: Change): string {
-  const description = describeChange(change, true)
+  const description = describePastChange(change)
   return change.from === undefined ? description : `${description}    inherited from ${inLine(change.from)}\n`
 }
 

@@ -93,7 +93,7 @@ async function run (sourceName: string, targetName: string, keys: string[], opti
   let promotion = await post(send, { ...request, plan: options.plan, dryRun: hasPreview }, options)
   const reach = await readReach(url, hasPreview ? promotion.changes : [])
   const total = count(promotion.changes.length, 'change')
-  const summary = promotion.changes.map((change) => describeChange(change)).join('') +
+  const summary = promotion.changes.map(describeChange).join('') +
     describeReach(reach) + describeKept(promotion, target) + children
   if (!json) output.write(summary)
   const scopes = [source, target].flatMap(({ tenant }) => (

@@ -138,7 +138,7 @@ async function print (
 
 function printChanges (answer: Result['answer'], reach: Reach, options: Options): void {
   const { at } = options
-  outputOf(options).write(answer.changes.map((change) => describeChange(change)).join('') + describeReach(reach))
+  outputOf(options).write(answer.changes.map(describeChange).join('') + describeReach(reach))
   printNotes(answer)
   if (!('revision' in at) || Number(at.revision) === answer.from) return
   printWarning(`revision ${at.revision} is part of an atomic write that ends at revision ${answer.from}, so this whole write stays. ` +
