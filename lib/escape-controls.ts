@@ -9,6 +9,11 @@ export function escapeLine (text: string): string {
   return text.replace(controls, escape)
 }
 
+/** Like `escapeLine`, but only for the characters below the space. Keys, messages and JSON texts never have them. */
+export function escapeAsciiControls (text: string): string {
+  return text.replace(controls, (character) => character < ' ' ? escape(character) : character)
+}
+
 /** Like `escapeLine`, but keeps tabs and line ends. JSON stays valid and has the same value. */
 export function escapeControls (text: string): string {
   return text.replace(controls, (character, at: number) => (

@@ -91,6 +91,7 @@ const long = {
   'test/raft/snapshots': ['files'],
   'test/rollouts': ['commands', 'faults', 'health', 'hooks', 'other-writes'],
   'test/schemas': ['commands', 'races', 'slow-schemas'],
+  'test/sealed': ['plans'],
   'test/fairness': ['greedy'],
   'test/snapshot': ['snapshot'],
   'test/storage': ['change-blocks', 'damage', 'pending-values', 'rocksdb', 'space', 'thread-pool'],

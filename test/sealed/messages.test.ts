@@ -6,10 +6,12 @@ import { toJson } from '../../app/cli/files/format.ts'
 import { readPrivateKey } from '../../app/cli/sealing/key-files.ts'
 import { planChanges } from '../../app/cli/tree/plan.ts'
 import { emptyCollection, Tree } from '../../app/cli/tree/tree.ts'
-import { changeLine, type LineChange } from '../../app/cli/writes/change-line.ts'
+import { changeLine, inheritanceNote, type LineChange } from '../../app/cli/writes/change-line.ts'
+import { describePastChange } from '../../app/cli/writes/listed-changes.ts'
 import { RawJson } from '../../model/json/raw-json.ts'
 import { describeViolation } from '../../model/schema-violation.ts'
 import { seal } from '../../model/sealed/cipher.ts'
+import { hideUnsealed } from '../../presentation/hide-unsealed.ts'
 import { effectiveLines } from '../../presentation/review.ts'
 import { run } from '../app/command.ts'
 import { freePort } from '../support/free-port.ts'
@@ -54,6 +56,19 @@ t.test('hides the effective value that gets sealed in a review, also if the new 
   const differences = [{ collection: 'env', tenants: ['acme', 'acme/web'], tenantsCount: 2, keys }]
   const [group] = effectiveLines({ changes: [{ type: 'put', ...place, data: sealedJson }] }, { differences })
   t.strictSame(group!.lines, ['A: "<hidden>" → a long value (from acme)'])
+})
+
+t.test('hides the plain value that replaces a sealed one in a review and in the history', async (t) => {
+  const place = { tenant: 'acme/web', collection: 'env', key: 'A' }
+  const keys = [{ key: 'A', type: 'changed' as const, afterJson: '"hunter2"', from: 'acme' }]
+  const differences = [{ collection: 'env', tenants: ['acme/web'], tenantsCount: 1, keys }]
+  const [group] = effectiveLines({ changes: [{ type: 'delete', ...place, before: sealedJson }] }, { differences })
+  t.strictSame(group!.lines, ['A: a long value → "<hidden>" (from acme)'])
+
+  const change = { type: 'delete', ...place, before: RawJson.of(sealed), inherited: RawJson.of('hunter2'), inheritedFrom: 'acme' } as const
+  t.equal(inheritanceNote(change), 'inherits "<hidden>" again from acme')
+  t.match(describePastChange(change), 'sealed for web → "<hidden>"')
+  t.strictSame(hideUnsealed(sealedJson, '"hunter2"', undefined), [sealedJson, '"<hidden>"', undefined])
 })
 
 t.test('derives the id of a plan from the revision of a secret, not from its text', async (t) => {

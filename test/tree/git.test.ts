@@ -57,6 +57,14 @@ t.test('records the commit, its subject and a link without credentials', async (
   }
 })
 
+t.test('replaces the control characters in the subject of a commit', async (t) => {
+  const { repository, job } = await setUp(t)
+  const clone = repository.commit(web({ workers: 8 }))
+  repository.git(clone, 'commit', '--amend', '--message', 'Add\x1b[2J\rworkers')
+  const { revision } = JSON.parse((await job(clone, '--json --allow-older')).stdout)
+  t.equal((await node.get(`/changes/${revision}`, admin)).body.message, 'Add [2J workers')
+})
+
 t.test('names the author of a kept value, and accepts it after an export', async (t) => {
   const { tenant, repository, first, cw, job, put, read } = await setUp(t)
   const revision = await put('workers', 2)

@@ -1,7 +1,6 @@
 /* Reports the rollouts and the open proposals that concern the keys of a command. */
 import { buffer } from 'node:stream/consumers'
 import { shortList } from '../../../lib/amounts.ts'
-import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { RawJson } from '../../../model/json/raw-json.ts'
 import { isDecimal, isWithin } from '../../../model/names.ts'
@@ -148,7 +147,7 @@ export class PendingChanges {
   }
 
   #print (warning: string): void {
-    if (!this.#printed.has(warning)) printWarning(escapeLine(warning))
+    if (!this.#printed.has(warning)) printWarning(warning)
     this.#printed.add(warning)
   }
 }

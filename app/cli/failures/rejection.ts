@@ -55,15 +55,21 @@ const advice: Record<string, [start: string, replacement: string]> = {
  * is not from a node.
  */
 export function explainRejection (problem: ProblemBody, method: string): string | undefined {
+  if (problem.code === 'SCHEMA_VIOLATED') return explainViolations({ violations: [], ...problem })
+  // A problem can quote the text of another user, such as a ring, or the response of a hook.
+  const line = explainInLine(problem, method)
+  return line && escapeLine(line)
+}
+
+function explainInLine (problem: ProblemBody, method: string): string | undefined {
   const { detail, code = '', tenant, collection, revision } = problem
   const place = `${tenant}/${collection?.replaceAll('/', '%2F')}`
   // The advice has no quotation marks, so the pattern cannot match inside a name.
   const replace = (start: string, text: string): string | undefined => detail?.replace(new RegExp(`${start}[^"]*$`), () => text)
   if (Object.hasOwn(advice, code)) return replace(...advice[code]!)
   if (code === 'PLAN_OUTDATED') return 'the data has changed in the meantime, so nothing was written. Run the command again.'
-  if (code === 'SCHEMA_VIOLATED') return explainViolations({ violations: [], ...problem })
-  if (code === 'STAGES_REQUIRED') return escapeLine(explainProtection(problem))
-  if (code === 'TENANT_FROZEN') return escapeLine(explainFreeze(problem))
+  if (code === 'STAGES_REQUIRED') return explainProtection(problem)
+  if (code === 'TENANT_FROZEN') return explainFreeze(problem)
   if (code === 'KEY_NOT_FOUND') return replace(' (Create it|If the tenant)', ` To list all keys, run: changewell ls ${shellWord(place)}`)
   const expectsExisting = method === 'GET' || method === 'DELETE'
   if (code === 'TENANT_NOT_FOUND' && revision === undefined) {

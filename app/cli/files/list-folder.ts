@@ -1,5 +1,6 @@
 import { readdirSync, realpathSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 
 export interface Listing {
@@ -23,7 +24,7 @@ export function listFolder (
 ): Listing {
   const location = realpathSync.native(folder)
   if (parents.includes(location)) {
-    throw new ExplainedError(`${folder} is a link to a folder that contains the link. Remove the link.`)
+    throw new ExplainedError(`${escapeLine(folder)} is a link to a folder that contains the link. Remove the link.`)
   }
   const names = readdirSync(folder).sort()
   if (names.every((name) => name === '.git')) found.empty.push(folder)
@@ -41,6 +42,6 @@ function isFolder (path: string): boolean {
     return statSync(path).isDirectory()
   } catch (error) {
     if (!['ENOENT', 'ELOOP'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
-    throw new ExplainedError(`${path} is a link to a file that does not exist. Correct or remove the link.`)
+    throw new ExplainedError(`${escapeLine(path)} is a link to a file that does not exist. Correct or remove the link.`)
   }
 }

@@ -85,13 +85,13 @@ export async function openFiles (path: string, target: Target, options: FileOpti
 
 async function readValue (path: string, options: Required<ParseOptions>): Promise<Buffer> {
   // A pipe would block the command.
-  if (!(await stat(path)).isFile() && isTextFile(path)) throw new ExplainedError(`${path} is not a regular file. Remove or hide it.`)
+  if (!(await stat(path)).isFile() && isTextFile(path)) throw new ExplainedError(`${escapeLine(path)} is not a regular file. Remove or hide it.`)
   const content = await readContent(path)
   if (!isTextFile(path)) return toJson(content, formatOf(path)!, path, options)
   assertNoPlaceholder(content, path)
   checkSize(content, 'text', path)
   const text = decodeText(content, path, 'keep')
-  if (text.includes('\0')) throw new ExplainedError(`${path} is a binary file. Remove or hide it.`)
+  if (text.includes('\0')) throw new ExplainedError(`${escapeLine(path)} is a binary file. Remove or hide it.`)
   if (encodingOf(content) !== 'utf-8') options.warn(`${path}: the text is converted from UTF-16, and an export writes it as UTF-8.`)
   return Buffer.from(JSON.stringify(text))
 }
@@ -100,13 +100,13 @@ async function readMembers (path: string, options: ParseOptions): Promise<Map<st
   const format = formatOf(path)
   if (format === null) throw new ExplainedError(`${path} has an unknown format. Choose a ${extensions} file, or a folder.`, 2)
   const members = await toMembers(await readContent(path), format, path, options)
-  if (members === null) throw new ExplainedError(`${path} must contain an object, because each field becomes a key.`)
+  if (members === null) throw new ExplainedError(`${escapeLine(path)} must contain an object, because each field becomes a key.`)
   return members
 }
 
 function readContent (path: string): Promise<Buffer> {
   return readFile(path).catch((error: NodeJS.ErrnoException) => {
-    throw error.code === 'ERR_FS_FILE_TOO_LARGE' ? new ExplainedError(`${path} is larger than 2 GiB. Split the file.`) : error
+    throw error.code === 'ERR_FS_FILE_TOO_LARGE' ? new ExplainedError(`${escapeLine(path)} is larger than 2 GiB. Split the file.`) : error
   })
 }
 

@@ -55,7 +55,7 @@ export async function warnAboutValues (url: string, changes: Changes, places?: P
 /** Only a terminal gets the guess that a value is a secret. */
 export function printFindings (findings: Finding[]): void {
   const shown = findings.filter(({ type }) => type !== 'plain' || stderr.isTTY)
-  for (const text of describeFindings(shown)) printWarning(escapeLine(text))
+  for (const text of describeFindings(shown)) printWarning(text)
 }
 
 /**

@@ -2,7 +2,7 @@ import { stdout } from 'node:process'
 import { StringDecoder } from 'node:string_decoder'
 import type { WriteStream } from 'node:tty'
 import { styleText } from 'node:util'
-import { escapeControls, escapeLine } from '../../../lib/escape-controls.ts'
+import { escapeAsciiControls, escapeControls, escapeLine } from '../../../lib/escape-controls.ts'
 
 /** Encloses the control sequences of this program. It is random and never printed, so that no data can contain it. */
 let mark: string | undefined
@@ -35,7 +35,7 @@ export function styled (style: Parameters<typeof styleText>[0], text: string): s
   return stdout.isTTY ? control(start) + text + control(end) : start + text + end
 }
 
-/** Returns a part of a line for standard output. On a terminal, its line breaks and tabs cannot imitate other lines. */
+/** Returns a part of a line for standard output. It cannot imitate other lines or columns, also in a pipe. */
 export function inLine (text: string): string {
-  return stdout.isTTY ? escapeLine(text) : text
+  return stdout.isTTY ? escapeLine(text) : escapeAsciiControls(text)
 }

@@ -1,6 +1,6 @@
 import { stdout } from 'node:process'
 import { escapeLine } from '../../../lib/escape-controls.ts'
-import { styled } from './guard.ts'
+import { inLine, styled } from './guard.ts'
 import { table } from './table.ts'
 
 const lastCellMin = 20
@@ -14,7 +14,7 @@ const lastCellMin = 20
  */
 export function printRows (headings: string[] | null, rows: string[][], details: string[] = []): void {
   if (!stdout.isTTY) {
-    stdout.write(rows.map((row) => `${row.join('\t')}\n`).join(''))
+    stdout.write(rows.map((row) => `${row.map(inLine).join('\t')}\n`).join(''))
     return
   }
   const all = (headings === null ? rows : [headings, ...rows]).map((row) => row.map(escapeLine))

@@ -24,7 +24,7 @@ export function consumersText ({ consumers }: Stage): string {
 export function programsTable (programs: RolloutProgram[]): string {
   const shown = failuresFirst(programs)
   const rest = programs.length > programsMax ? shown.splice(programsMax - 1) : []
-  const rows = shown.map((each) => [programText(each), countsText(each.counts), pickedText(each)].map(escapeLine))
+  const rows = shown.map((each) => [programText(each), countsText(each.counts), pickedText(each)])
   if (rest.length > 0) rows.push([`${rest.length} more programs`, countsText(countsOf(rest)), 'to see all, add --json'])
   return table([['PROGRAM', 'INSTANCES', 'PICKED'], ...rows])
 }

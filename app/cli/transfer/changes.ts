@@ -1,3 +1,4 @@
+import { escapeLine } from '../../../lib/escape-controls.ts'
 import { explainViolations } from '../failures/violations.ts'
 import type { ProblemBody } from '../failures/rejection.ts'
 import type { Comparison } from './comparison.ts'
@@ -35,6 +36,6 @@ export function targetOf ({ tenant, collection, key }: Pick<Change, 'tenant' | '
 export function reasonOf (problem: ProblemBody): string {
   const { code, violations } = problem
   if (code === 'PRECONDITION_FAILED') return 'another client has changed this key. Run the command again to compare it again.'
-  const detail = violations === undefined ? problem.detail ?? '' : explainViolations({ ...problem, violations })
+  const detail = violations === undefined ? escapeLine(problem.detail ?? '') : explainViolations({ ...problem, violations })
   return detail.replace(' Nothing was written.', '')
 }

@@ -6,7 +6,7 @@ import { collectionPath } from '../api/paths.ts'
 import { setSchema } from '../api/set-schema.ts'
 import { inLine } from '../terminal/guard.ts'
 import type { MissingUpdate } from './comparison.ts'
-import { printWarning } from '../terminal/print-warning.ts'
+import { printLongWarning } from '../terminal/print-warning.ts'
 import { nameOf } from '../api/item.ts'
 
 /** Describes each update on one line. */
@@ -80,7 +80,7 @@ async function write (
     const mayForce = checksSchemas !== true || keepsOlderValues === true
     if (!mayForce || !(error instanceof RejectedError) || !isSchemaRefusal(error)) throw error
     await setSchema(send, target, pattern, schema!, { message, force: true })
-    printWarning(`${describe(missing)}, but ${reasonOf(error)}`)
+    printLongWarning(`${describe(missing)}, but ${reasonOf(error)}`)
   })
 }
 

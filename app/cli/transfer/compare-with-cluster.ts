@@ -1,3 +1,4 @@
+import { escapeLine } from '../../../lib/escape-controls.ts'
 import { importBytesMax, importChangesMax } from '../../../model/import-limits.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { openStreamCall } from '../api/call.ts'
@@ -43,7 +44,7 @@ async function addWanted (comparison: Comparison, source: Source): Promise<void>
   await withProgress({ label: 'reading', unit: 'keys', total: null }, async (update) => {
     for await (const item of source()) {
       const fault = comparison.want(item)
-      if (fault !== null) faults.add(`${item.place}: ${fault}`)
+      if (fault !== null) faults.add(escapeLine(`${item.place}: ${fault}`))
       update(comparison.wantedKeys)
     }
   })

@@ -33,7 +33,7 @@ export function readCheckout (path: string): Checkout {
   const [head, message = ''] = output(path, 'cat-file', 'commit', id!).split('\n\n')
   const parents = [...head!.matchAll(/^parent (\w+)$/gm)].map(([, parent]) => parent!)
   const seconds = Number(/^committer .* (\d+) \S+$/m.exec(head!)?.[1] ?? 0)
-  const subject = [...message.split('\n')[0]!.replace(/\s+/g, ' ').trim()].slice(0, 250).join('')
+  const subject = [...message.split('\n')[0]!.replace(/[\s\p{Cc}]+/gu, ' ').trim()].slice(0, 250).join('')
   const origin = git(path, 'config', '--get', 'remote.origin.url').stdout.trim()
   const page = pageOf(origin)
   const url = page && `${page.href}/commit/${id}`

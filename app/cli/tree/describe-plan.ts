@@ -83,7 +83,8 @@ export function subjectOf ({ tenant, collection, key, pattern, shared, ring }: O
 function differenceOf (change: PlannedChange): Difference {
   const name = subjectOf(change)
   if (isRemoval(change)) return { name, type: 'removed' }
-  const [old, wanted] = [change.before, change.data ?? change.schema ?? undefined].map((json) => json && new RawJson(json))
+  const versions = [change.before, change.data ?? change.schema ?? undefined]
+  const [old, wanted] = versions.map((json) => json && new RawJson(json))
   const { before, after } = shownInPlan({ key: change.key, before: old, after: wanted })
   return before === undefined ? { name, type: 'added', after } : { name, type: 'changed', before, after }
 }

@@ -152,7 +152,7 @@ class Reader {
     }
     for (const [at, name] of settings.merged.entries()) {
       if ([...tree].some(([each, collections]) => isWithin(each, tenant) && collections.has(name))) continue
-      printWarning(escapeLine(`${await source.settings!.placeOf('merged', at)}: the merged collection ${JSON.stringify(name)} has no file. Check the name.`))
+      printWarning(`${await source.settings!.placeOf('merged', at)}: the merged collection ${JSON.stringify(name)} has no file. Check the name.`)
     }
   }
 
@@ -216,7 +216,7 @@ class Reader {
       return await file
     } catch (error) {
       if (!(error instanceof ExplainedError)) throw error
-      this.faults.push(error.message)
+      this.faults.push(escapeLine(error.message))
       return null
     }
   }

@@ -87,7 +87,7 @@ async function readFiles (paths: string[]): Promise<Files> {
       files.set(stem, [...files.get(stem) ?? [], ...await readSpringFile(path, printWarning)])
     } catch (error) {
       if (!(error instanceof ExplainedError)) throw error
-      faults.push(error.message)
+      faults.push(escapeLine(error.message))
     }
   }
   if (faults.length === 0) return files
@@ -105,8 +105,8 @@ function warnOfUnknownProfiles (applications: Set<string>): void {
   const doubtful = [...applications].filter((name) => (
     [...name.matchAll(/-/g)].some(({ index }) => applications.has(name.slice(0, index)))))
   if (doubtful.length === 0) return
-  printWarning(escapeLine(`these names are read as applications: ${shortList(doubtful)}. ` +
-    'If they end with a profile, list all profiles with --spring-profiles'))
+  printWarning(`these names are read as applications: ${shortList(doubtful)}. ` +
+    'If they end with a profile, list all profiles with --spring-profiles')
 }
 
 function applicationOf (stem: string, profiles: string[]): string {

@@ -6,7 +6,6 @@ import { inheriting } from '../api/inheritance.ts'
 import { collectionPath } from '../api/paths.ts'
 import { readJson } from '../api/raw-json.ts'
 import type { Target } from '../api/target.ts'
-import { inLine } from '../terminal/guard.ts'
 import { printWarning } from '../terminal/print-warning.ts'
 
 /** Tells a person that a new key looks like a misspelling. Call this function before the key is written. */
@@ -29,5 +28,5 @@ export async function hintAtSimilarKey (
     if (!(error instanceof RejectedError)) throw error
   })
   if (similar === undefined) return
-  printWarning(inLine(`the key ${JSON.stringify(key)} is new. Did you mean the existing key ${JSON.stringify(similar)}?`))
+  printWarning(`the key ${JSON.stringify(key)} is new. Did you mean the existing key ${JSON.stringify(similar)}?`)
 }

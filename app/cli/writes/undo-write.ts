@@ -95,10 +95,10 @@ export function warningsOf (undo: Undo): string[] {
   return warnings
 }
 
-/** The value that replaces a sealed one is a secret. */
+/** The value that replaces a sealed one is a secret. The rule `x-sealed` never quotes a value. */
 function withoutUnsealedValue (violation: Violation, { changes }: Undo): Violation {
   const { before = null } = changes.find(({ tenant, collection, key }) => (
     tenant === violation.tenant && collection === violation.collection && key === violation.key)) ?? {}
   const json = before instanceof RawJson ? before.bytes : JSON.stringify(before)
-  return isSealed(json) ? { ...violation, excerpt: hiddenText } : violation
+  return isSealed(json) && violation.rule !== 'x-sealed' ? { ...violation, excerpt: hiddenText } : violation
 }

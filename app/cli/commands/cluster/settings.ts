@@ -1,5 +1,6 @@
 import { stderr } from 'node:process'
 import { InvalidArgumentError, type Command } from 'commander'
+import { escapeLine } from '../../../../lib/escape-controls.ts'
 import type { Settings } from '../../../../presentation/responses.ts'
 import { callOnce } from '../../api/call.ts'
 import { printJson } from '../../terminal/print-json.ts'
@@ -51,5 +52,5 @@ function print (body: Settings, json: true | undefined): void {
   const { missingTenants = [], ...values } = body
   if (json) printJson(body)
   else printRows(['SETTING', 'VALUE'], Object.entries(values).map(([name, value]) => [name, JSON.stringify(value)]))
-  for (const name of missingTenants) stderr.write(`changewell: the tenant ${name} does not exist. Check its spelling.\n`)
+  for (const name of missingTenants) stderr.write(`changewell: the tenant ${escapeLine(name)} does not exist. Check its spelling.\n`)
 }

@@ -1,5 +1,6 @@
 import { stdout } from 'node:process'
 import { Option, type Command } from 'commander'
+import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { countText, numberText } from '../../../../lib/amounts.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { isTemporary } from '../../terminal/expiry.ts'
@@ -80,7 +81,7 @@ async function exportTree (tenant: string, path: string, options: Options, comma
   const [top] = [...tree.keys()] as [string]
   if (await mayInherit(send, top)) warnOfOmittedInheritance('the folder', top)
   await pending?.warn([{ tenant: top, hasChildren: true }])
-  for (const file of removed) stdout.write(`Removed ${file}.\n`)
+  for (const file of removed) stdout.write(`Removed ${escapeLine(file)}.\n`)
   stdout.write(`Saved ${countText(values.length - temporary, 'key')} of ${countText(saved.size, 'tenant')} in ${path}.\n`)
 }
 
@@ -114,7 +115,7 @@ async function run (target: Target, path: string, options: Options, command: Com
     }
     if (!exists) throw await missingCollection(callOf(send), target, at === undefined ? 'has' : 'had')
   }
-  const warn = (warning: string): void => warnings.add(warning)
+  const warn = (warning: string): void => warnings.add(escapeLine(warning))
   await withProgress({ label: 'exporting', unit: 'keys', total: null }, (update) => writeFiles(path, values(update), { ...style, warn }))
     .catch(throwPathFailure(path))
   if (warnings.count > 0) for (const warning of warnings.text.split('\n')) printWarning(warning)

@@ -1,5 +1,6 @@
 import { stderr } from 'node:process'
 import type { Command } from 'commander'
+import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { addApplyOptions, apply, type ApplyOptions } from '../../transfer/apply.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { FaultList } from '../../transfer/fault-list.ts'
@@ -43,7 +44,7 @@ async function run (path: string, target: Target, options: Options): Promise<voi
     for (const warning of warnings) printWarning(warning)
     if (options.delete) await checkComplete(path, source, others)
     const ignored = [...others, ...hidden]
-    if (ignored.length > 0) stderr.write(`changewell: ignored ${ignored.length} hidden files and other formats, such as ${ignored[0]}\n`)
+    if (ignored.length > 0) stderr.write(`changewell: ignored ${ignored.length} hidden files and other formats, such as ${escapeLine(ignored[0]!)}\n`)
     if (others.length > 0) stderr.write('changewell: to import the other formats and text files, add --all-files\n')
     await warnIfTenant(await openCall(options.url), target)
     await assertCanWait(options, target.tenant)
@@ -64,7 +65,7 @@ async function run (path: string, target: Target, options: Options): Promise<voi
 async function checkComplete (path: string, source: Source, others: string[]): Promise<void> {
   if (others.length > 0) {
     const faults = new FaultList()
-    for (const file of others) faults.add(file)
+    for (const file of others) faults.add(escapeLine(file))
     throw new ExplainedError('--delete requires that all files are .json, .yaml or .env files. ' +
       `Add --all-files, or rename, remove or hide these files (a hidden file starts with a dot):\n${faults.text}`)
   }

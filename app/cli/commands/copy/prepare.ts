@@ -58,7 +58,7 @@ export async function prepare (
   const { folder, plan } = prepared
   printReplaced(prepared)
   for (const name of options.overwrite ?? []) {
-    if (![...plan.changes, ...plan.blocked].some((change) => isNamed(change, name))) printWarning(escapeLine(`--overwrite ${name} matches no change.`))
+    if (![...plan.changes, ...plan.blocked].some((change) => isNamed(change, name))) printWarning(`--overwrite ${name} matches no change.`)
   }
   for (const warning of ignoredWarnings(folder)) printWarning(warning)
   const expressions = folder.isSpring ? expressionWarning(plan.changes) : null

@@ -8,7 +8,6 @@ import { count } from '../../../../lib/amounts.ts'
 import { checkedKeysMax, describeLostKeys } from '../../../../presentation/lost-keys.ts'
 import { explainOldNode } from '../../api/old-node.ts'
 import { confirm } from '../../terminal/confirm.ts'
-import { inLine } from '../../terminal/guard.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRevision } from '../../terminal/print-revision.ts'
@@ -112,7 +111,7 @@ async function setSharing (shared: boolean, target: Target, options: Options): P
     const { body } = await send(shared ? 'PUT' : 'DELETE', `${collectionPath(target)}/sharing`, headers).catch(explainOldNode('shared collections'))
     printRevision(await jsonOf(body) as WrittenKey, json)
   }
-  for (const sentence of losses) printWarning(inLine(sentence))
+  for (const sentence of losses) printWarning(sentence)
 }
 
 function sharingChange (shared: boolean, target: Target): Change {

@@ -72,7 +72,7 @@ async function run (
     compare(await read(from, old), await read(to, current))
   differences.sort((a, b) => a.name < b.name ? -1 : 1)
   if (json) stdout.write(`{"differences":[${differences.map(withPatch).map(toJsonText).join()}]}\n`)
-  else for (const difference of differences) stdout.write(describeDifference(shownInPlan(difference), { isExact: true }))
+  else for (const each of differences) stdout.write(describeDifference(shownInPlan(each), { isExact: true }))
   const present = [old === undefined && from.place, current === undefined && to.place].flatMap((place) => place || [])
   await pending?.warn(present.map((place) => (
     { ...place, hasChildren: place.collection === undefined, inherits: !own })))

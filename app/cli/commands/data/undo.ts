@@ -8,7 +8,7 @@ import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { explainUndo, warningsOf } from '../../writes/undo-write.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { confirm } from '../../terminal/confirm.ts'
-import { printWarning } from '../../terminal/print-warning.ts'
+import { printLongWarning, printWarning } from '../../terminal/print-warning.ts'
 import { PendingChanges } from '../../api/pending-changes.ts'
 import { describeReach, readReach, withReach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
@@ -70,7 +70,7 @@ async function run (revision: number, options: Options): Promise<void> {
   const reach = await readReach(url, dryRun || asks ? result.changes : [])
   const print = (to: NodeJS.WriteStream): void => {
     to.write(result.changes.map(describeUndoChange).join('') + describeReach(reach))
-    for (const warning of warningsOf(result)) printWarning(warning)
+    for (const warning of warningsOf(result)) printLongWarning(warning)
     if (!asks && result.changes.some(({ type }) => type === 'tenant-delete')) printWarning(sizeOf(result))
   }
   if (asks || !json) print(json ? stderr : output)

@@ -44,7 +44,7 @@ async function run (tenant: string | undefined, options: Options, command: Comma
   if (json) printJson(set)
   else stdout.write(`${protectionText(set)}\n`)
   const dropped = exemptionsOf(before, set.tenant).filter((name) => !set.exempt.includes(name))
-  if (dropped.length > 0 && stages.length > 0) printWarning(escapeLine(`no longer exempt: ${dropped.join(', ')}. To keep an exemption, repeat it in --exempt.`))
+  if (dropped.length > 0 && stages.length > 0) printWarning(`no longer exempt: ${dropped.join(', ')}. To keep an exemption, repeat it in --exempt.`)
   for (const own of before.protections.filter((each) => each.tenant.startsWith(`${set.tenant}/`))) {
     stderr.write(`A descendant keeps its own setting. ${protectionText(own)}\n`)
   }

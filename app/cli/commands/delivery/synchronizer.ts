@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { exitWith, stopSignals } from '../../processes/process-group.ts'
-import { printWarning } from '../../terminal/print-warning.ts'
+import { printLongWarning, printWarning } from '../../terminal/print-warning.ts'
 import { runScript } from '../../processes/run-script.ts'
 import type { KeyValue } from '../../sealing/opener.ts'
 import type { Destination, Files } from './destination.ts'
@@ -323,6 +323,6 @@ export class Synchronizer {
     await this.#apply(withoutTrial(this.#subscription.read()))
     if (this.#refusal !== null && this.#committed !== null) this.#fault = await this.#returnTo(this.#committed)
     const failure = this.#fault ?? this.#refusal
-    if (failure !== null) printWarning(failure.reason)
+    if (failure !== null) printLongWarning(failure.reason)
   }
 }

@@ -1,4 +1,5 @@
 import { stderr } from 'node:process'
+import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import type { HealthCheck } from '../../../../model/rollout.ts'
 import type { HealthCheckTest } from '../../../../presentation/responses.ts'
@@ -31,7 +32,8 @@ export async function testCheck (urls: string, check: HealthCheck, isStrict: boo
     if (check.allowHttp === true) throw new ExplainedError('--allow-http needs release 0.4.0. Upgrade all members, or use https.')
     return warn('this node cannot test a check, or fill in {name}, {instances} and {hosts}. Upgrade it to release 0.4.0.')
   }
-  const { result, reason, cause } = test
+  const { result, cause } = test
+  const reason = escapeLine(test.reason ?? '')
   if (cause === 'invalid') throw new ExplainedError(`the check is invalid: ${reason}. Nothing was stored. Correct it, and run the command again.`)
   if (cause === 'no-data') return note(`test call: ${reason}. This is normal if placeholders select the data, because the test uses example names.`)
   if (cause !== undefined) return warn(`the test call has no usable result: ${reason}. A rollout would pause. ${fixes[cause]}`)

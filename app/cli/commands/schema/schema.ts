@@ -17,7 +17,7 @@ import { listViolations } from '../../failures/violations.ts'
 import { collectionPath } from '../../api/paths.ts'
 import { printRevision } from '../../terminal/print-revision.ts'
 import { printRows } from '../../terminal/print-rows.ts'
-import { printWarning } from '../../terminal/print-warning.ts'
+import { printLongWarning } from '../../terminal/print-warning.ts'
 import type { Target } from '../../api/target.ts'
 import { readList } from '../../api/raw-json.ts'
 import { inferSchema } from './infer.ts'
@@ -101,7 +101,7 @@ async function set (
   const found = force && !dryRun
     ? await setSchema(send, target, pattern, text, { force, dryRun: true }).catch(() => result)
     : result
-  if (found.violations?.length) printWarning(`existing values violate the schema.${listViolations(found as Violations)}`)
+  if (found.violations?.length) printLongWarning(`existing values violate the schema.${listViolations(found as Violations)}`)
   if (dryRun && !json) stdout.write('Nothing was written. Without --dry-run, this command sets the schema.\n')
   else printRevision(result, json)
 }
