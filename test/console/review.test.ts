@@ -173,7 +173,7 @@ test('two people with single sign-on', { skip: without('chromium') }, async (t) 
     const putSealed = async (key: string) => put(key, JSON.parse(await seal('1', { collection: 'env', key }, [{ name: 'web', publicKey }])))
     await write(await putSealed('old'))
     await review([await putSealed('new'), put('old', 'plain')])
-    t.strictSame(await bob.locator('.diff .hunk > div').allTextContents(), ['+sealed for web', '-sealed for web', '+"plain"'])
+    t.strictSame(await bob.locator('.diff .hunk > div').allTextContents(), ['+sealed for web', '-sealed for web', '+"<hidden>"'])
     t.strictSame(await bob.locator('.difference .badge').allTextContents(), ['added', 'sealed', 'changed', 'no longer sealed'])
   })
 
