@@ -20,6 +20,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   verdict: async () => (await import('./suites/verdict.ts')).verdict,
   rush: async () => (await import('./suites/rush.ts')).rush,
   rollouts: async () => (await import('./suites/rollouts.ts')).rollouts,
+  guards: async () => (await import('./suites/guards.ts')).guards,
   environments: async () => (await import('./suites/environments.ts')).environments,
   command: async () => (await import('./suites/command.ts')).command,
   apply: async () => (await import('./suites/apply.ts')).apply,

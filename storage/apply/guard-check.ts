@@ -2,7 +2,7 @@ import { decodeCollectionUpdate } from '../../model/collection-update.ts'
 import type { Freeze, GuardReach, Protection } from '../../model/protection.ts'
 import type { Expiry, Operation } from '../../model/types.ts'
 import type { CachedKey } from '../engine/row-cache.ts'
-import type { CollectionRow, TenantNode } from '../rows/catalog.ts'
+import type { TenantNode } from '../rows/catalog.ts'
 import { previousOf } from '../rows/expiry.ts'
 import { asOfNow, type Guards } from '../rows/guards.ts'
 import { isSourceOf, sourcesOf, type Source } from '../rows/sources.ts'
@@ -33,6 +33,8 @@ export class GuardCheck {
   /** A tenant with a higher id is new in this write. */
   readonly #previous: number
   readonly #regions = new Map<TenantNode, Region[]>()
+  /** See `#openRegions`. */
+  readonly #open = new Map<string, Set<Region>>()
   /** The values have the current names. */
   readonly #protections = new Map<Protection, Protection>()
   readonly #freezes = new Map<Freeze, Freeze>()
@@ -67,10 +69,8 @@ export class GuardCheck {
     }
     const row = tenant.collections.get(collection)
     if (row === undefined) return
-    const regions = this.#regionsOf(tenant).filter(({ protection }) => protection?.exempt.includes(collection) !== true)
-    if (regions.length === 0) return
-    if (key === undefined) this.#inspectCollection(operation, row, regions)
-    else this.#inspectKey(operation, { tenant, collection: row }, regions)
+    if (key === undefined) this.#inspectCollection(operation, { tenant, collection: row })
+    else this.#inspectKey(operation, { tenant, collection: row })
   }
 
   #inspectCreation (name: string): void {
@@ -80,27 +80,48 @@ export class GuardCheck {
     this.#add({ top: parent, protection: undefined, freeze: this.#guards.freezes.nearest(catalog, parent) })
   }
 
-  #inspectCollection ({ type, data }: Operation, row: CollectionRow, regions: Region[]): void {
+  #inspectCollection ({ type, data }: Operation, { tenant, collection: row }: Source): void {
     const { catalog, usage } = this.#workspace
     const update = type === 'collection-update' ? decodeCollectionUpdate(data!) : {}
     const switchesSharing = 'shared' in update && update.shared !== (row.shared === true)
     if ((!switchesSharing && type !== 'collection-delete') || usage.collection(row.tenant, row.id).keys === 0) return
+    const regions = this.#openRegions({ tenant, collection: switchesSharing ? { ...row, shared: true } : row }, true)
     for (const region of regions) {
       const isReached = switchesSharing
         ? !isSourceOf(catalog, region.top, { tenant: row.tenant }) || hasPlainDescendant(region.top)
         : isSourceOf(catalog, region.top, row)
       if (isReached) this.#add(region)
+      if (this.#has(region)) regions.delete(region)
     }
   }
 
-  #inspectKey (operation: Operation, source: Source, regions: Region[]): void {
+  #inspectKey (operation: Operation, source: Source): void {
     const key = operation.key!
     const own = this.#stateOf(source, key)
     if (own === null || isLockOperation(operation, own) || this.#keepsValue(operation, source, own)) return
     const canStage = this.#canBeTried(operation, own)
+    const regions = this.#openRegions(source, canStage)
     for (const region of regions) {
-      if ((!canStage || !this.#has(region)) && this.#reaches(source, key, region.top)) this.#add(region, canStage)
+      const isKnown = canStage && this.#has(region)
+      if (!isKnown && this.#reaches(source, key, region.top)) this.#add(region, canStage)
+      if (isKnown || this.#searches > searchesMax) regions.delete(region)
     }
+  }
+
+  /**
+   * Returns the regions that an operation on a collection can still add to the result. The caller deletes each region
+   * that no further operation of this kind can change, so the work does not grow with operations times regions.
+   */
+  #openRegions ({ tenant, collection }: Source, canStage: boolean): Set<Region> {
+    const { name, shared } = collection
+    const kind = `${tenant.id} ${shared} ${canStage} ${this.#guards.exempt.has(name) ? name : ''}`
+    let regions = this.#open.get(kind)
+    if (regions === undefined) {
+      regions = new Set(this.#regionsOf(tenant).filter(({ top, protection }) => (
+        protection?.exempt.includes(name) !== true && isSourceOf(this.#workspace.catalog, top, collection))))
+      this.#open.set(kind, regions)
+    }
+    return regions
   }
 
   /** A stage tries the new value, but not the deletion at the end of its TTL. A lease can end before the stages do. */
@@ -206,7 +227,7 @@ function isLockOperation ({ type, key = '', lease, keepsExpiry }: Operation, { d
 }
 
 /** Returns true if a descendant gets only shared collections, unlike a ring. */
-function hasPlainDescendant ({ children }: TenantNode): boolean {
-  for (const child of children.values()) if (child.ring !== true || hasPlainDescendant(child)) return true
-  return false
+function hasPlainDescendant ({ tenantCount, ringCount, ring }: TenantNode): boolean {
+  // Both numbers include the tenant itself.
+  return tenantCount - ringCount > (ring === true ? 0 : 1)
 }

@@ -62,6 +62,7 @@ export type Mutation =
 /** The amounts in a tenant and its descendants, or in a whole catalog. */
 export interface CatalogSize {
   tenantCount: number
+  ringCount: number
   collectionCount: number
   schemaBytes: number
 }
@@ -212,7 +213,8 @@ export class Catalog {
     parent.children = withItem(parent.children, row.segment, node)
     this.#byId.set(id, node)
     this.#addNames(node, parent)
-    if (before === undefined) this.#grow(node, { tenantCount: 1, collectionCount: 0, schemaBytes: 0 }, 1)
+    const ringCount = Number(row.ring === true)
+    if (before === undefined) this.#grow(node, { tenantCount: 1, ringCount, collectionCount: 0, schemaBytes: 0 }, 1)
     return inverse
   }
 
@@ -224,7 +226,8 @@ export class Catalog {
     if (before !== null) this.#collectionIds.delete(before.id)
     if (row !== null) this.#collectionIds.add(row.id)
     const collectionCount = Number(row !== null) - Number(before !== null)
-    this.#grow(node, { tenantCount: 0, collectionCount, schemaBytes: schemaBytesOf(row) - schemaBytesOf(before) }, 1)
+    const schemaBytes = schemaBytesOf(row) - schemaBytesOf(before)
+    this.#grow(node, { tenantCount: 0, ringCount: 0, collectionCount, schemaBytes }, 1)
     return { kind: 'collection', tenant, name, row: before }
   }
 
@@ -296,6 +299,7 @@ function nodeOf (
     children: none,
     collections: none,
     tenantCount: 0,
+    ringCount: 0,
     collectionCount: 0,
     schemaBytes: 0,
   }
@@ -305,6 +309,7 @@ function nodeOf (
 
 function addSize (size: CatalogSize, by: CatalogSize, sign: 1 | -1): void {
   size.tenantCount += sign * by.tenantCount
+  size.ringCount += sign * by.ringCount
   size.collectionCount += sign * by.collectionCount
   size.schemaBytes += sign * by.schemaBytes
 }

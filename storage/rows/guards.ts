@@ -42,8 +42,10 @@ export class Guards {
   readonly protections: Index<Protection>
   readonly freezes: Index<Freeze>
   readonly #entries: GuardedTenant[]
-  /** The ids and the names of the ancestors of all entries. */
-  readonly #above = new Set<number | string>()
+  /** By the id and by the name of a tenant: the positions of the entries below it. */
+  readonly #below = new Map<number | string, number[]>()
+  /** The names of the collections that any protection exempts. */
+  readonly exempt: ReadonlySet<string>
 
   /** Returns null if there are none. Each change of the settings creates a new object, so the result can be cached. */
   static of (lists: Lists): Guards | null {
@@ -60,22 +62,29 @@ export class Guards {
     this.protections = new Index(protections)
     this.freezes = new Index(freezes)
     this.#entries = [...protections, ...freezes]
-    for (const { tenant, path } of this.#entries) {
-      for (const id of path.slice(0, -1)) this.#above.add(id)
-      for (let name = parentOf(tenant); name !== ''; name = parentOf(name)) this.#above.add(name)
+    this.exempt = new Set(protections.flatMap(({ exempt }) => exempt))
+    for (const [at, { tenant, path }] of this.#entries.entries()) {
+      for (const id of path.slice(0, -1)) this.#addBelow(id, at)
+      for (let name = parentOf(tenant); name !== ''; name = parentOf(name)) this.#addBelow(name, at)
     }
+  }
+
+  #addBelow (ancestor: number | string, position: number): void {
+    const positions = this.#below.get(ancestor) ?? []
+    positions.push(position)
+    this.#below.set(ancestor, positions)
   }
 
   /** Returns false if no change in a tenant can reach an entry. */
   concerns (catalog: Catalog, tenant: TenantNode): boolean {
-    if (this.#above.has(tenant.id) || this.#above.has(tenant.name)) return true
+    if (this.#below.has(tenant.id) || this.#below.has(tenant.name)) return true
     return (this.protections.nearest(catalog, tenant) ?? this.freezes.nearest(catalog, tenant)) !== undefined
   }
 
-  /** Returns the descendants of a tenant that have an entry of their own. */
+  /** Returns the descendants of a tenant that have an entry of their own, in the order of the entries. */
   holdersBelow (catalog: Catalog, { id, name, path: { length } }: TenantNode): TenantNode[] {
-    if (!this.#above.has(id) && !this.#above.has(name)) return []
-    const holders = this.#entries.flatMap((entry) => holderOf(catalog, entry) ?? [])
+    const positions = [...this.#below.get(id) ?? [], ...this.#below.get(name) ?? []].sort((a, b) => a - b)
+    const holders = positions.flatMap((at) => holderOf(catalog, this.#entries[at]!) ?? [])
     return [...new Set(holders.filter(({ path }) => path.length > length && path[length - 1] === id))]
   }
 }
