@@ -86,6 +86,10 @@ export interface Review extends CommitFields {
   emergency?: string
   /** The caller that has finished the rollout before the end of its stages. */
   skippedBy?: string
+  /** The number of stages that no consumer could try. This field and the next need cluster version 5. */
+  skippedStages?: number
+  /** The cluster has taken values back. The command has the author of the rollout, but its changes have none. */
+  automatic?: boolean
 }
 
 /** The records on which a check of rights depends. */

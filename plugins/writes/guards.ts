@@ -26,8 +26,12 @@ export async function assertUnguarded ({ database }: FastifyInstance, draft: Wri
   }
 }
 
-/** The entry of a tenant that was deleted and created again knows only its name, which a rename would change. */
+/**
+ * The entry of a tenant that was deleted and created again knows only its name, which a rename would change. Since
+ * cluster version 5, the state machine renames the entry.
+ */
 export async function rebindGuards ({ database, raft }: FastifyInstance): Promise<void> {
+  if (database.clusterVersion >= 5) return
   await raft.readBarrier()
   const { catalog, settings: { protections = [], freezes = [] } } = database
   const isByName = (entry: GuardedTenant): boolean => asOfNow(catalog, entry).path.at(-1) !== entry.path.at(-1)

@@ -7,7 +7,7 @@ import { boundedDetails, memberEvent, settingsEvents, type AuditEvent } from './
 import { type AppliedConfiguration, encodeConfiguration, formatOf } from '../rows/meta.ts'
 import { metaKeys, nodeRowKey } from '../rows/keys.ts'
 import { reconfiguredNodes, leavingNode, updatedNode, type NodeRecord } from './nodes.ts'
-import { changeGuards } from './guard-change.ts'
+import { changeGuards, storeGuardNames } from './guard-change.ts'
 import { assignMarks } from './marks.ts'
 import { eraseProposal } from './proposal-erasure.ts'
 import { settingsHash } from './settings-hash.ts'
@@ -47,7 +47,7 @@ export interface ClusterState {
 }
 
 interface Tentative {
-  state: Partial<Omit<ClusterState, 'nodes'>>
+  state: Partial<Omit<ClusterState, 'nodes' | 'settings'>>
   nodes: NodeRecord[]
   access?: AccessEffects
   audit?: { added: AuditRecord[], dropped: number[] }
@@ -105,7 +105,7 @@ export class Cluster {
         return this.#setSettings(workspace, command, settings, settingsEvents(this.settings, settings))
       }
       case 'guard': {
-        const changed = changeGuards(workspace, this.settings, command)
+        const changed = changeGuards(workspace, command)
         if (changed === null) return
         return this.#setSettings(workspace, command, { ...this.settings, ...changed.lists }, changed.events)
       }
@@ -113,7 +113,10 @@ export class Cluster {
       case 'cluster-version': {
         // A leader can propose the same version twice.
         if (command.version <= this.version) return
-        if (this.version < 5 && command.version >= 5) assignMarks(workspace)
+        if (this.version < 5 && command.version >= 5) {
+          assignMarks(workspace)
+          storeGuardNames(workspace)
+        }
         this.#tentative.state.version = command.version
         workspace.put('meta', metaKeys.format, Buffer.from(String(formatOf(command.version))))
         return workspace.put('meta', metaKeys.clusterVersion, Buffer.from(String(command.version)))
@@ -133,10 +136,11 @@ export class Cluster {
   }
 
   /** Makes tentative changes visible. Returns whether the node list, the configuration or the version changed. */
-  publish (): boolean {
+  publish ({ settings }: Workspace): boolean {
     const { state, nodes, access, audit } = this.#tentative
     this.#tentative = { state: {}, nodes: [] }
     Object.assign(this, state)
+    this.settings = settings
     for (const item of access?.deletes ?? []) this.access.delete(item)
     for (const item of access?.puts ?? []) this.access.put(item)
     for (const id of audit?.dropped ?? []) this.audit.delete(id)
@@ -153,9 +157,8 @@ export class Cluster {
   }
 
   #setSettings (workspace: Workspace, command: Audited, settings: Settings, events: AuditEvent[]): void {
-    this.#tentative.state.settings = settings
     this.#audit(workspace, command, events)
-    workspace.put('meta', metaKeys.settings, Buffer.from(JSON.stringify(settings)))
+    workspace.setSettings(settings)
   }
 
   #changeMember (workspace: Workspace, command: Audited, node: NodeRecord | null): void {

@@ -1,8 +1,9 @@
 import { hasRoom } from '../../model/fairness.ts'
+import { isWithin } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { guardLimits, type Freeze, type GuardedTenant } from '../../model/protection.ts'
 import type { GuardCommand, Settings } from '../../model/types.ts'
-import { asOfNow, holderOf } from '../rows/guards.ts'
+import { asOfNow, freezesOf } from '../rows/guards.ts'
 import type { AuditEvent } from './audit.ts'
 import type { Workspace } from './workspace.ts'
 
@@ -12,13 +13,11 @@ import type { Workspace } from './workspace.ts'
  * @throws Problem TENANT_NOT_FOUND, GUARD_LIMIT_REACHED
  */
 export function changeGuards (
-  { catalog, access, position }: Workspace, settings: Settings, { tenant, change, author }: GuardCommand
+  { catalog, access, position, settings, clusterVersion }: Workspace, { tenant, change, author }: GuardCommand
 ): { lists: Pick<Settings, 'protections' | 'freezes'>, events: AuditEvent[] } | null {
   const isOther = (entry: GuardedTenant): boolean => entry.tenant !== tenant
   const protections = (settings.protections ?? []).map((entry) => asOfNow(catalog, entry))
-  // The freezes of deleted tenants would use up the share of their authors.
-  const freezes = (settings.freezes ?? []).filter((entry) => holderOf(catalog, entry) !== null)
-    .map((entry) => asOfNow(catalog, entry))
+  const freezes = freezesOf(catalog, settings, clusterVersion).map((entry) => asOfNow(catalog, entry))
   if (change.action === 'rebind') return { lists: { protections, freezes }, events: [] }
   const { action, ...details } = change
   const events = [{ action: action as AuditEvent['action'], target: tenant, details }]
@@ -45,4 +44,32 @@ export function changeGuards (
       return { lists: { freezes: [...freezes, freeze] }, events }
     }
   }
+}
+
+/** Before cluster version 5, an entry keeps the name that its tenant had at the last change of the lists. */
+export function storeGuardNames (workspace: Workspace): void {
+  updateLists(workspace, (entries) => entries.map((entry) => asOfNow(workspace.catalog, entry)))
+}
+
+/**
+ * Gives the entries of a renamed tenant and its descendants their new names, under which they outlive a deletion. They
+ * replace the entries that deleted tenants have left under these names.
+ */
+export function renameGuards (workspace: Workspace, previous: string, name: string): void {
+  const isRenamed = ({ tenant }: GuardedTenant): boolean => isWithin(tenant, previous)
+  const { protections = [], freezes = [] } = workspace.settings
+  if (!protections.some(isRenamed) && !freezes.some(isRenamed)) return
+  updateLists(workspace, (entries) => {
+    const renamed = entries.filter(isRenamed).map((entry) => (
+      { ...entry, tenant: name + entry.tenant.slice(previous.length) }))
+    const names = new Set(renamed.map(({ tenant }) => tenant))
+    return [...entries.filter((entry) => !isRenamed(entry) && !names.has(entry.tenant)), ...renamed]
+  })
+}
+
+function updateLists (workspace: Workspace, update: <Entry extends GuardedTenant>(entries: Entry[]) => Entry[]): void {
+  const { settings } = workspace
+  const { protections = [], freezes = [] } = settings
+  if (protections.length + freezes.length === 0) return
+  workspace.setSettings({ ...settings, protections: update(protections), freezes: update(freezes) })
 }

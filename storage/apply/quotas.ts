@@ -21,7 +21,7 @@ const byTenant = new WeakMap<readonly TenantLimits[], Map<string, TenantLimits>>
  * @throws Problem QUOTA_EXCEEDED
  */
 export function assertQuotas (workspace: Workspace, start: Savepoint): void {
-  const { limits, usage, catalog } = workspace
+  const { settings: { tenants: limits }, usage, catalog } = workspace
   if (limits.length === 0) return
   let limitsOf = byTenant.get(limits)
   if (limitsOf === undefined) byTenant.set(limits, limitsOf = new Map(limits.map((one) => [one.tenant, one])))

@@ -1,4 +1,4 @@
-import type { TenantLimits } from '../../model/types.ts'
+import type { Settings } from '../../model/types.ts'
 import type { AccessRecords } from '../rows/access-records.ts'
 import type { Catalog, Mutation, TenantRow } from '../rows/catalog.ts'
 import { PendingValue, type PendingValues, type TentativeValue } from '../engine/pending-values.ts'
@@ -6,7 +6,7 @@ import { releaseChanges, type StoredChange } from '../rows/change.ts'
 import { putChange } from '../rows/change-rows.ts'
 import { encodeValue, keyStateOf, valueData, type KeyState } from '../rows/value.ts'
 import { chainEffects } from '../rows/checksum.ts'
-import type { Guards } from '../rows/guards.ts'
+import { Guards } from '../rows/guards.ts'
 import type { HistoryGap } from '../rows/history-gap.ts'
 import type { Leases } from '../rows/leases.ts'
 import type { Marks } from '../rows/marks.ts'
@@ -14,7 +14,7 @@ import type { StoredReceipt } from '../rows/outcomes.ts'
 import type { Proposals } from '../rows/proposals.ts'
 import type { Position } from '../rows/meta.ts'
 import type { TenantLists } from '../rows/tenant-lists.ts'
-import { tenantRowKey } from '../rows/keys.ts'
+import { metaKeys, tenantRowKey } from '../rows/keys.ts'
 import type { CachedKey, RowCache } from '../engine/row-cache.ts'
 import type { Family, Range, Row, RowKey, RowOperation, Store } from '../rows/store.ts'
 import type { UsageCounters } from '../rows/usage-counters.ts'
@@ -59,7 +59,7 @@ interface WorkspaceOptions {
   proposals: Proposals
   marks: Marks
   access: AccessRecords
-  limits: readonly TenantLimits[]
+  settings: Settings
   guards: Guards | null
   clusterVersion: number
   /** Returns the cached rows that the commands of the batch probably need. */
@@ -118,9 +118,10 @@ export class Workspace {
   readonly proposals: Proposals
   readonly marks: Marks
   readonly expiryNews: ExpiryNews = { deadline: Infinity, leases: [] }
-  readonly limits: readonly TenantLimits[]
+  /** See `setSettings`. */
+  settings: Settings
   /** Null without protections and freezes. */
-  readonly guards: Guards | null
+  guards: Guards | null
   readonly clusterVersion: number
   readonly lastOutcomes: number
   readonly changes: StoredChange[] = []
@@ -152,7 +153,7 @@ export class Workspace {
   #checkpoint: Savepoint
 
   constructor ({
-    store, cache, pending, catalog, position, lastOutcomes, tenantLists, usage, gaps, limits, clusterVersion,
+    store, cache, pending, catalog, position, lastOutcomes, tenantLists, usage, gaps, settings, clusterVersion,
     leases, proposals, marks, access, guards, neededRows,
   }: WorkspaceOptions) {
     this.#pending = pending
@@ -167,7 +168,7 @@ export class Workspace {
     this.marks = marks
     this.access = access
     this.tenantLists = tenantLists
-    this.limits = limits
+    this.settings = settings
     this.guards = guards
     this.clusterVersion = clusterVersion
     this.lastOutcomes = lastOutcomes
@@ -272,6 +273,15 @@ export class Workspace {
   setTenant (row: TenantRow): void {
     this.mutate({ kind: 'tenant', id: row.id, row })
     this.put('catalog', tenantRowKey(row.id), Buffer.from(JSON.stringify(row)))
+  }
+
+  /** Replaces the cluster settings. The later commands of the batch see them. */
+  setSettings (settings: Settings): void {
+    const before = { settings: this.settings, guards: this.guards }
+    this.onRollback(() => Object.assign(this, before))
+    this.settings = settings
+    this.guards = Guards.of(settings)
+    this.put('meta', metaKeys.settings, Buffer.from(JSON.stringify(settings)))
   }
 
   mutate (mutation: Mutation): void {

@@ -15,6 +15,7 @@ import { tenantBytesMax } from '../../model/names.ts'
 import { Problem, type OperationPlace } from '../../model/problem.ts'
 import { refusalOf, type GuardReach } from '../../model/protection.ts'
 import { addToIndex, expiryAfter, removeFromIndex } from './expiry-index.ts'
+import { renameGuards } from './guard-change.ts'
 import { GuardCheck } from './guard-check.ts'
 import { assertQuotas } from './quotas.ts'
 import type { Workspace } from './workspace.ts'
@@ -273,6 +274,7 @@ export class Writer {
     this.#append({ type: operation.type, data, ...notesOf(operation) }, tenant, null, false)
     this.#recordInverses(before)
     this.written.at(-1)!.id = tenant.id
+    if (this.#workspace.clusterVersion >= 5) renameGuards(this.#workspace, previous, name)
   }
 
   /** A rename also changes the names of all descendants. No name may exceed the length limit. */
@@ -413,7 +415,7 @@ export class Writer {
       key: operation.key ?? null,
       tags,
     }
-    const { author, attribution } = this.#caller
+    const { author, attribution } = recordedAuthor(this.#caller)
     if (author !== undefined) scope.author = author
     if (expiry !== undefined) scope.expiry = expiry
     const change = encodeChange(scope, {
@@ -450,6 +452,12 @@ export class Writer {
 const noTags: string[] = []
 const noTenants: number[] = []
 const nullData = Buffer.from('null')
+
+/** The cluster takes values back with the leases and the shares of the author of the rollout, but not in its name. */
+function recordedAuthor (caller: Authored): Authored {
+  const review = caller.attribution?.review
+  return review?.automatic === true ? { attribution: { review } } : caller
+}
 
 function assertSchemaLimits ({ schemas = [] }: CollectionRow): void {
   const bytes = schemas.reduce((sum, { text }) => sum + Buffer.byteLength(text), 0)

@@ -465,7 +465,7 @@ export class Database {
     this.#store(workspace)
     for (const mutation of workspace.mutations) this.catalogWatch.mutate(this.catalog, mutation)
     const { epoch } = this.access
-    const hasNodesChanged = this.#cluster.publish()
+    const hasNodesChanged = this.#cluster.publish(workspace)
     if (this.access.epoch !== epoch) for (const listener of this.#accessListeners) listener()
     if (workspace.changes.length > 0) for (const listener of this.#changesListeners) listener(workspace.changes)
     const { expiryNews } = workspace
@@ -489,7 +489,7 @@ export class Database {
       leases: this.leases,
       proposals: this.proposals,
       marks: this.#marks,
-      limits: this.settings.tenants,
+      settings: this.settings,
       guards,
       clusterVersion: this.clusterVersion,
       neededRows: () => {

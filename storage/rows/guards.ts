@@ -16,6 +16,11 @@ export function asOfNow<Entry extends GuardedTenant> (catalog: Catalog, entry: E
   return holder === null ? entry : { ...entry, tenant: holder.name, path: holder.path }
 }
 
+/** Before cluster version 5, the freeze of a deleted tenant ends at the next change of the lists. */
+export function freezesOf (catalog: Catalog, { freezes = [] }: Lists, clusterVersion: number): Freeze[] {
+  return clusterVersion >= 5 ? freezes : freezes.filter((entry) => holderOf(catalog, entry) !== null)
+}
+
 class Index<Entry extends GuardedTenant> {
   readonly #byId: Map<number, Entry>
   readonly #byName: Map<string, Entry>
@@ -79,6 +84,14 @@ export class Guards {
   concerns (catalog: Catalog, tenant: TenantNode): boolean {
     if (this.#below.has(tenant.id) || this.#below.has(tenant.name)) return true
     return (this.protections.nearest(catalog, tenant) ?? this.freezes.nearest(catalog, tenant)) !== undefined
+  }
+
+  /** Returns true if the protection or the freeze that applies to a tenant belongs to one of these tenants. */
+  isUnder (catalog: Catalog, id: number, holders: ReadonlySet<number>): boolean {
+    const tenant = catalog.tenantById(id)
+    if (tenant === null) return false
+    const entries = [this.protections.nearest(catalog, tenant), this.freezes.nearest(catalog, tenant)]
+    return entries.some((entry) => entry !== undefined && holders.has(holderOf(catalog, entry)!.id))
   }
 
   /** Returns the descendants of a tenant that have an entry of their own, in the order of the entries. */

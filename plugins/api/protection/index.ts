@@ -7,7 +7,7 @@ import { assertClusterVersion } from '../../../model/cluster-version.ts'
 import { isDecimal, isWithin, validateCollectionName, validateMessage } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Freeze, GuardChange, GuardedTenant } from '../../../model/protection.ts'
-import { asOfNow, holderOf } from '../../../storage/rows/guards.ts'
+import { asOfNow, freezesOf } from '../../../storage/rows/guards.ts'
 import { visibleGuards } from '../../auth/visibility/visible-guards.ts'
 import { checkFault, rejectConditions } from '../../http/checks.ts'
 import { consistencyQuery, problems, tenantParams } from '../../http/route-schemas.ts'
@@ -128,7 +128,8 @@ async function protectionRoutes (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'unfreezeTenant',
       summary: 'End a freeze',
-      description: 'Ends the freeze of a tenant. Its rollouts continue. Requires the role `write` or `approve`, and cluster version 4. ' + notFound,
+      description: 'Ends the freeze of a tenant, even a deleted one. Its rollouts continue. Requires the role `write` or `approve`, and cluster version 4. ' +
+        'Returns 404 if the tenant does not exist and has no freeze.',
       tags,
       params,
       querystring,
@@ -138,6 +139,7 @@ async function protectionRoutes (instance: FastifyInstance): Promise<void> {
     const tenant = await freezableName(request, request.params.tenant)
     const wasFrozen = currentFreezes().some((entry) => entry.tenant === tenant)
     if (wasFrozen) await change(request, tenant, { action: 'unfreeze' })
+    else database.catalog.existingTenant(tenant)
     const remaining = currentFreezes().filter((entry) => isWithin(tenant, entry.tenant))
     return { wasFrozen, remaining: remaining.map(renderFreeze) }
   })
@@ -147,10 +149,10 @@ async function protectionRoutes (instance: FastifyInstance): Promise<void> {
   }
 
   function currentFreezes (): Freeze[] {
-    return current(database.settings.freezes?.filter((entry) => holderOf(database.catalog, entry) !== null))
+    return current(freezesOf(database.catalog, database.settings, database.clusterVersion))
   }
 
-  /** A protection can outlive its tenant. */
+  /** A protection or a freeze can outlive its tenant. */
   function nameOf (reference: string): string {
     return isDecimal(reference) ? database.catalog.existingTenant(reference).name : reference
   }
@@ -162,7 +164,7 @@ async function protectionRoutes (instance: FastifyInstance): Promise<void> {
     const name = database.catalog.tenant(reference)?.name ?? reference
     access.assert(access.can('approve', name) ? 'approve' : 'write', reference)
     assertClusterVersion(database, 4)
-    return database.catalog.existingTenant(reference).name
+    return nameOf(reference)
   }
 
   /** The command has the name, because rights refer to names. */
