@@ -137,6 +137,13 @@ export class GuardCheck {
     if (this.#isBlind || own.expiry !== undefined || ttlSeconds !== undefined || lease !== undefined) return false
     const exists = own.dataBytes > 0
     if (type === 'put' && exists) return own.dataBytes === data.length && this.#dataOf(source, key).equals(data)
+    // A reader without inheritance gains or loses the key.
+    if (this.#workspace.clusterVersion >= 5) return false
+    return this.#equalsInherited(operation, source, exists)
+  }
+
+  /** Cluster version 4 lets a write add or delete an override that has the inherited value. */
+  #equalsInherited ({ type, key = '', data = nullData }: Operation, source: Source, exists: boolean): boolean {
     // The descendants of a ring can inherit another value than the ring.
     if (source.tenant.ring === true || (type === 'delete' && !exists)) return false
     for (const above of sourcesOf(this.#workspace.catalog, source.tenant, source.collection.name).slice(1)) {

@@ -12,7 +12,7 @@ import { waitFor } from '../support/wait-for.ts'
 
 const node = await startNode(t, { consulTenant: 'consul' })
 const { database } = node.app
-await waitFor(() => database.clusterVersion >= 4, 'cluster version 4')
+await waitFor(() => database.clusterVersion >= 5, 'cluster version 5')
 const lease = (await node.post('/leases', { ttlSeconds: 3600 })).body.id
 
 const tenants = ['', '/dev', '/prod', '/prod/canary', '/prod/web', '/prod/web/canary', '/prod/db']
@@ -135,8 +135,8 @@ async function createCompany (top: string, random: Random): Promise<number> {
 }
 
 /**
- * Returns the effective values of the readers below a tenant, now and after the end of all temporary values. Computes
- * them from the own values, independently of the node.
+ * Returns the effective and the own values of the readers below a tenant, now and after the end of all temporary
+ * values. Computes them from the own values, independently of the node.
  */
 async function valuesBelow (top: string, guarded: string, collection: string): Promise<string> {
   const lines = []
@@ -150,6 +150,8 @@ async function valuesBelow (top: string, guarded: string, collection: string): P
       if (row !== undefined && (getsAll || row.shared)) sources.push((await node.get(`/tenants/${tenant.id}/collections/${collection}/keys`)).body.keys)
       getsAll &&= tenant.ring === true
     }
+    const ownValues = reader.collections.has(collection) ? sources[0] : []
+    lines.push(`${path} own ${JSON.stringify(ownValues.map(({ key, data }: any) => [key, data]))}`)
     for (const name of keys) {
       const values = sources.flatMap((own) => own.filter(({ key }: any) => key === name))
       const ends = values.map((value) => (
