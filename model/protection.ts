@@ -1,12 +1,12 @@
 /* Protections and freezes restrict the writes that change effective values. See docs/internals/proposals.md. */
 import { Problem } from './problem.ts'
 import type { Party } from './proposal-record.ts'
-import type { Stage, StageRequest } from './rollout.ts'
+import { ringOf, type Stage, type StageRequest } from './rollout.ts'
 import { percentOf } from './trial.ts'
 
 /** Follows a rename. After a deletion, it stands for a new tenant with the same name. */
 export interface GuardedTenant {
-  /** The name at the time of the command. */
+  /** Since cluster version 5, the current or the last name. Before, the name at the last change of any entry. */
   tenant: string
   /** The ids from the top level down to the tenant. */
   path: number[]
@@ -29,7 +29,7 @@ export type GuardChange =
   { action: 'protect' } & Pick<Protection, 'stages' | 'exempt'> | { action: 'freeze', reason: string } |
   { action: 'unprotect' | 'unfreeze' | 'rebind' }
 
-/** `rebind` only stores the current names and ids of all tenants. */
+/** `rebind` only stores the current names and ids of all tenants. Only cluster version 4 needs it. */
 export const guardActions = ['protect', 'unprotect', 'freeze', 'unfreeze', 'rebind'] as const
 
 /** The protections with stages and the freezes that a write reaches, with the current names of their tenants. */
@@ -49,30 +49,41 @@ export const guardLimits = { protections: 1000, freezes: 200, exempt: 20, reason
  * Returns the reason why a write must not be made, or null.
  *
  * @param stages those of its rollout
+ * @param checksOrder false only in the state machine of cluster version 4
  */
-export function refusalOf (reach: GuardReach, stages: readonly Stage[] = []): Problem | null {
+export function refusalOf (reach: GuardReach, stages: readonly Stage[] = [], checksOrder = true): Problem | null {
   const { protections, freezes: [freeze], canStage } = reach
   if (freeze !== undefined) {
     const { tenant, reason, identity, root, createdAt } = freeze
     const party = { ...identity !== undefined && { identity }, ...root !== undefined && { root } }
     return new Problem('TENANT_FROZEN', { tenant, reason, ...party, createdAt: new Date(createdAt).toISOString() })
   }
-  const unmet = protections.find((protection) => !canStage || !isMet(protection, stages))
+  const unmet = protections.find((protection) => !canStage || !isMet(protection, stages, checksOrder))
   if (unmet === undefined) return null
   const hasOthers = stages.length > 0 && { hasOtherStages: true as const }
   return new Problem('STAGES_REQUIRED', { tenant: unmet.tenant, stages: unmet.stages, canStage, ...hasOthers })
 }
 
+/** Until a demanded stage has passed, no stage may give the values to further instances. */
+function isMet ({ path, stages: demanded }: Protection, stages: readonly Stage[], checksOrder: boolean): boolean {
+  let unmet = demanded
+  for (const stage of stages) {
+    if (unmet.length === 0 || stage.group?.tenants.includes(path.at(-1)!) === false) continue
+    if (checksOrder && !isAsSmall(stage, unmet[0]!)) return false
+    unmet = unmet.filter((demand) => !meets(stage, demand))
+  }
+  return unmet.length === 0
+}
+
 /** A stage also meets the demand for a shorter one, and for one with a higher percentage. */
-function isMet ({ path, stages: demanded }: Protection, stages: readonly Stage[]): boolean {
-  const own = stages.filter(({ group }) => group?.tenants.includes(path.at(-1)!) !== false)
-  return demanded.every(({ ring, seconds, check }) => own.some((stage) => {
-    const percent = percentOf(ring)
-    const isAsSmall = percent === undefined
-      ? (stage.group?.ring ?? stage.ring) === ring
-      : (stage.percent ?? Infinity) <= percent
-    return isAsSmall && stage.seconds >= seconds && (check === undefined || stage.check === check)
-  }))
+function meets (stage: Stage, demand: StageRequest): boolean {
+  const hasCheck = demand.check === undefined || stage.check === demand.check
+  return isAsSmall(stage, demand) && stage.seconds >= demand.seconds && hasCheck
+}
+
+function isAsSmall (stage: Stage, { ring }: StageRequest): boolean {
+  const percent = percentOf(ring)
+  return percent === undefined ? ringOf(stage) === ring : (stage.percent ?? Infinity) <= percent
 }
 
 /** Describes a freeze in the record of a rollout. */

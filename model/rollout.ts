@@ -126,6 +126,11 @@ export function hasStarted ({ state }: Stage): boolean {
   return state !== 'pending' && state !== 'skipped'
 }
 
+/** Returns the percentage or the name of the ring, without the label of a group. */
+export function ringOf ({ group, ring }: Pick<Stage, 'group' | 'ring'>): string {
+  return group?.ring ?? ring
+}
+
 export function isTrialStage ({ percent }: Stage): boolean {
   return percent !== undefined
 }

@@ -6,7 +6,8 @@ import { isWithin, parentOf } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { proposalLimits, type ProposalContent, type ProposalRecord, type ProposedChange } from '../../model/proposal-record.ts'
 import {
-  isStageOf, isTrialStage, rolloutLimits, watchSecondsOf, withoutRings, type Rollout, type Stage, type StageRequest,
+  isStageOf, isTrialStage, ringOf, rolloutLimits, watchSecondsOf, withoutRings, type Rollout, type Stage,
+  type StageRequest,
 } from '../../model/rollout.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
 import { isMistypedPercent, percentOf } from '../../model/trial.ts'
@@ -79,7 +80,7 @@ function assertRising (percents: Array<number | undefined>): void {
 
 async function planStage (database: Database, puts: RingPuts, requests: WantedStage[], at: number): Promise<Stage> {
   const { source, ...request } = requests[at]!
-  const ring = request.group?.ring ?? request.ring
+  const ring = ringOf(request)
   const isDerived = source !== undefined && database.clusterVersion >= 4
   const stage: Stage = { ...request, ...isDerived && { source }, rings: [], state: 'pending', bakedMs: 0 }
   checkStage(database, requests, at)

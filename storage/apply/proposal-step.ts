@@ -123,8 +123,9 @@ function executeRolloutWrite (
   const { id, rollout, message } = record
   const { lease, overrides } = rollout!
   const hasOperations = command.then.length > 0
+  const checksOrder = workspace.clusterVersion >= 5
   // Taking the values back is always allowed.
-  const rule = hasOperations ? (reach: GuardReach) => refusalOf(reach, rollout!.stages) : null
+  const rule = hasOperations ? (reach: GuardReach) => refusalOf(reach, rollout!.stages, checksOrder) : null
   // Another write has replaced or deleted an override, so the leader is about to abort the rollout.
   if (hasOperations && leases.keyCountOf(lease) !== overrides) throw new Problem('PROPOSAL_CHANGED', { id })
   if (isRolling(step) && !isRetry(step)) {

@@ -3,9 +3,12 @@ import { gapsOf, type ConsumerList } from '../../../model/consumer.ts'
 import { isWithin, parentOf } from '../../../model/names.ts'
 import type { NewEvent, ProposalContent, ProposalRecord } from '../../../model/proposal-record.ts'
 import { hasStarted, isTrialStage, withoutRings, type PauseCause, type Rollout, type Stage } from '../../../model/rollout.ts'
+import type { Database } from '../../../storage/database/database.ts'
+import { asOfNow } from '../../../storage/rows/guards.ts'
 import { ownerOfProposal } from '../../../storage/rows/proposals.ts'
 import { scopeOf, type ConsumerQuery } from '../../consumers/inquiries.ts'
 import type { LeaderContext } from '../keeper.ts'
+import { areRelated } from '../other-rollouts.ts'
 import { planOverrides, type Overrides } from '../stages.ts'
 import type { TrialView } from '../trials/trial-view.ts'
 import type { Wave } from '../trials/waves.ts'
@@ -59,7 +62,9 @@ export async function nextStep (
     let start = isTrialStage(stage)
       ? startTrial(rollout, stage, view!)
       : await startRings(context, record, content, stage)
-    if (start === null && stage.source === 'protection' && !isTrialStage(stage)) start = startTrial(rollout, withoutRings(stage), view!)
+    if (start === null && !isTrialStage(stage) && isDemanded(context.database, record, stage)) {
+      start = startTrial(rollout, withoutRings(stage), view!)
+    }
     if (start === null) continue
     if ('pauseCause' in start) return start
     const { started, reason, ...advance } = start
@@ -71,6 +76,13 @@ export async function nextStep (
     return pauseFor('no-consumers', 'no ring has a consumer that would get the values, so nothing can be tested')
   }
   return view && waveOf({ ...rollout, stages: skipped(stages) }, view, 'rest')
+}
+
+/** Returns true if a protection has the ring of a stage, even if the author has named the stage. */
+function isDemanded ({ catalog, settings }: Database, { tenants }: ProposalRecord, { source, ring }: Stage): boolean {
+  if (source !== undefined) return source === 'protection'
+  const demanding = (settings.protections ?? []).filter(({ stages }) => stages.some((stage) => stage.ring === ring))
+  return areRelated(demanding.map((protection) => asOfNow(catalog, protection).tenant), tenants)
 }
 
 type Start = Advance & { started: Stage, reason?: string | undefined }
