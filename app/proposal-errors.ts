@@ -81,11 +81,16 @@ export const proposalErrors = {
   STAGES_REQUIRED: {
     status: 409,
     title: 'Stages required',
-    detail: ({ tenant, stages, canStage, hasOtherStages }) => {
+    detail: ({ tenant, stages, canStage, hasOtherStages, temporaryValue: hiding }) => {
+      if (hiding !== undefined) {
+        return `Tenant ${quoted(tenant)} is protected, and no stage can try this change, because the key ${quoted(hiding.key)} has a ` +
+          `temporary value in ${quoted(`${hiding.tenant}/${hiding.collection}`)}. Nothing was written. ` +
+          `Wait for the end of this value, or delete it or make it permanent in the same write. ${howToInsist}`
+      }
       const advice = !canStage
         ? 'A rename, a key with a lease, and a TTL that deletes a permanent value cannot be staged. An administrator can exempt the collection of such keys.'
         : hasOtherStages
-          ? 'Omit the other stages, or name more careful ones.'
+          ? 'Omit the other stages, or start with ones that are at least as careful.'
           : 'The command line and the console start the rollout. A program sends its changes to POST /imports with "rollout": true.'
       return `Tenant ${quoted(tenant)} is protected, so this change needs the stages ${stagesText(stages)}. Nothing was written. ` +
         `${advice} ${howToInsist}`

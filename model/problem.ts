@@ -142,6 +142,8 @@ export interface Problems {
     stages: Array<{ ring: string, seconds: number, check?: string }>
     canStage: boolean
     hasOtherStages?: true
+    /** This value hides a change of the write until its TTL or its lease ends. */
+    temporaryValue?: { tenant: string, collection: string, key: string }
   }
   TENANT_FROZEN: { tenant: string, reason: string, identity?: string, root?: string, createdAt: string }
   GUARD_LIMIT_REACHED: { kind: string, limit: number }

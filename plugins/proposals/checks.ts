@@ -4,6 +4,7 @@ import { refusalOf } from '../../model/protection.ts'
 import { Problem } from '../../model/problem.ts'
 import type { ReviewNote } from '../../model/review-note.ts'
 import type { WriteDraft } from '../../model/types.ts'
+import { assertNoLateValue } from '../../storage/plan/late-values.ts'
 import { boundValuesOf } from '../schemas/bindings.ts'
 import { inputFor } from '../webhooks/payload.ts'
 import { memoryOf } from '../writes/memory-of.ts'
@@ -44,6 +45,7 @@ export function checksOf (app: FastifyInstance, request: FastifyRequest, write: 
       const { rollout } = database.proposals.byId.get((write.step as Update).id) ?? {}
       const refusal = refusalOf(await app.responses.resumeTurn(request, () => database.reachOf(write)), rollout?.stages)
       if (refusal !== null) throw refusal
+      await app.responses.resumeTurn(request, () => assertNoLateValue(database, write.then))
     },
   }]
 }

@@ -7,6 +7,7 @@ import { proposalLimits, type Creation, type NewProposal, type ProposalContent }
 import { refusalOf } from '../../model/protection.ts'
 import type { Rollout, StageRequest } from '../../model/rollout.ts'
 import type { Operation, WriteDraft } from '../../model/types.ts'
+import { assertNoLateValue } from '../../storage/plan/late-values.ts'
 import { contentTooLarge, planProposalContent } from '../../storage/plan/proposal-content.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import { findDuplicate, storeOnce } from './duplicates.ts'
@@ -84,6 +85,7 @@ export async function submit (
     // A proposal can wait for the end of a freeze.
     const refusal = refusalOf(needsApproval ? { ...reach, freezes: [] } : reach, planned?.stages)
     if (refusal !== null) throw refusal
+    await assertNoLateValue(database, then)
     if (planned === undefined || needsApproval) return planned
     // A retry must get the outcome of its first attempt, and not a conflict with it.
     const isRetry = prepared.idempotency !== undefined && [...database.proposals.active.values()].some((other) => (

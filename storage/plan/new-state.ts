@@ -40,7 +40,7 @@ export async function findNewState (
   if (write.isUndo) return { type: 'redo' }
   const search = new Search(database, write, undo)
   try {
-    return await search.inValues() ?? await search.inSharing() ?? await search.inPlaces(findConsumed)
+    return await search.inValues() ?? await search.inEnds() ?? await search.inSharing() ?? await search.inPlaces(findConsumed)
   } catch (error) {
     if (error instanceof UnknownError) return { type: 'unknown' }
     throw error
@@ -79,6 +79,20 @@ class Search {
           if (await this.#isNew(line, key, true)) return { type: 'value', tenant: tenant.name, collection, key }
         }
       }
+    }
+    return null
+  }
+
+  /** The end of a restored temporary value uncovers the inherited one, which a later write can have changed. */
+  async inEnds (): Promise<NewState | null> {
+    for (const { tenant: name, collection, key, ttlSeconds, lease, keepPrevious, keepsExpiry } of this.#undo.changes) {
+      if ((ttlSeconds ?? lease) === undefined || keepPrevious === true || keepsExpiry === true) continue
+      await this.#spend(1)
+      const tenant = this.#states.tenantNamed(name!)
+      const above = this.#states.lineOf(tenant, collection!).slice(1)
+      const past = await this.#states.valueOf('past', tenant, above, key!)
+      const after = await this.#states.valueOf('after', tenant, above, key!)
+      if (!isSame(after, past)) return { type: 'value', tenant: tenant.name, collection: collection!, key: key! }
     }
     return null
   }

@@ -27,6 +27,7 @@ export interface ProblemBody extends Partial<Violations> {
   /** Set if the code is STAGES_REQUIRED. */
   stages?: StageRequest[]
   canStage?: boolean
+  temporaryValue?: { tenant: string, collection: string, key: string }
   /** Set if the code is TENANT_FROZEN. */
   reason?: string
   identity?: string
@@ -89,12 +90,18 @@ function explainInLine (problem: ProblemBody, method: string): string | undefine
   return detail
 }
 
-function explainProtection ({ tenant, stages = [], canStage }: ProblemBody): string {
+function explainProtection ({ tenant, stages = [], canStage, temporaryValue }: ProblemBody): string {
+  if (temporaryValue !== undefined) {
+    const { tenant: holder, collection, key } = temporaryValue
+    return `${tenant} is protected, and no stage can try this change, because ${key} has a temporary value in ${holder}/${collection}. ` +
+      'Nothing was written. Wait for the end of this value, or delete it or make it permanent in the same write. ' +
+      'To write anyway, add --emergency REASON.'
+  }
   const fault = canStage === false
     ? 'a rename, a key with a lease, and a TTL that deletes a permanent value cannot have stages. Nothing was written. ' +
       'For a temporary value, use --for. To write anyway, add --emergency REASON. ' +
       'For keys with a lease, an administrator can exempt the collection with: changewell protect --exempt'
-    : `this write needs at least the stages ${stagesText(stages)}. Nothing was written. ` +
+    : `this write needs at least the stages ${stagesText(stages)}, before any wider one. Nothing was written. ` +
       'Without --stages, a rollout gets the stages of the protection. To write at once, use --emergency REASON.'
   return `${tenant} is protected, and ${fault}`
 }
