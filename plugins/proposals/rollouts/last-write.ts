@@ -1,11 +1,14 @@
 import { Problem, type ProblemCode } from '../../../model/problem.ts'
 import { writeOf, type NewEvent, type ProposalRecord } from '../../../model/proposal-record.ts'
+import { noReach, type GuardReach } from '../../../model/protection.ts'
 import type { Rollout } from '../../../model/rollout.ts'
 import type { WriteDraft } from '../../../model/types.ts'
 import type { Habit, Verdict } from '../../../model/verdict/types.ts'
 import { planUndo } from '../../../storage/plan/undo.ts'
 import { readWholeWrite } from '../../../storage/plan/whole-write.ts'
+import { Guards } from '../../../storage/rows/guards.ts'
 import { ownerOfProposal } from '../../../storage/rows/proposals.ts'
+import type { VerdictQuery } from '../../consumers/inquiries.ts'
 import { assertApplied, conflictCodes, shortText, stepWrite } from '../step-writes.ts'
 import { Patience, seenMsMax } from './patience.ts'
 import { queryFor, reasonOf } from './queries.ts'
@@ -30,6 +33,8 @@ export class LastWriteWatch {
   #lookAt = 0
   /** The time since all consumers have confirmed the write, as of the last look. */
   #watched: { ms: number, at: number } | null = null
+  /** What the undo would reach, as of one state of the protections and freezes. */
+  #undoReach: { guards: Guards, reach: GuardReach } | undefined
 
   constructor (context: RolloutContext, term: number) {
     this.#context = context
@@ -50,19 +55,55 @@ export class LastWriteWatch {
     if (watched !== null) this.#watched = { ms: watched.ms + Math.min(lookedAt - watched.at, seenMsMax), at: lookedAt }
     const bakeMs = record.rollout!.watchSeconds! * 1000
     const tenants = record.tenants.flatMap((name) => catalog.tenantByName(name)?.id ?? [])
-    const verdict = await judge(ownerOfProposal(record), {
+    const query: VerdictQuery = {
       ...queryFor(catalog, tenants, writeOf(record)!),
       habits: this.#habits,
       ...this.#watched !== null && { bakeMs, watchedMs: this.#watched.ms },
-    })
-    this.#habits = verdict.habits
+    }
+    const overall = await judge(ownerOfProposal(record), query)
+    const verdict = overall.result === 'bad' ? await this.#judgeGuarded(record, query) ?? overall : overall
+    this.#habits = overall.habits
     this.#patience.count(lookedAt, verdict.isReturning)
     const isOverdue = this.#patience.waitedMs > confirmMs + 3 * bakeMs
     if (verdict.result === 'bad') return await this.#takeBack(record, verdict, isOverdue)
     if (verdict.cause === 'replaced') return await this.#end(record, { result: 'unknown', summary: 'a later write has replaced its values' })
-    if (verdict.result === 'unknown') return isOverdue ? await this.#leave(record, 'unknown', verdict.summary) : undefined
-    if (watched !== null || bakeMs === 0) return await this.#end(record, { result: 'good', summary: verdict.summary })
-    this.#watched = { ms: 0, at: lookedAt }
+    if (verdict.result === 'unknown' && !isOverdue) return
+    if (verdict.result === 'good' && watched === null && bakeMs > 0) {
+      this.#watched = { ms: 0, at: lookedAt }
+      return
+    }
+    if (overall.result === 'bad') {
+      return await this.#leave(record, 'bad', `not undone, because no protected or frozen tenant has failed: ${reasonOf(overall, record)}`)
+    }
+    if (verdict.result === 'unknown') return await this.#leave(record, 'unknown', verdict.summary)
+    await this.#end(record, { result: 'good', summary: verdict.summary })
+  }
+
+  /**
+   * An undo passes protections and freezes, and any reader can invent a failure. Returns the verdict of only the
+   * consumers inside the protections and freezes that the undo would reach, or null if it would reach none.
+   */
+  async #judgeGuarded (record: ProposalRecord, query: VerdictQuery): Promise<Verdict | null> {
+    const { database, judge } = this.#context
+    const guards = Guards.of(database.settings)
+    if (guards === null) return null
+    if (this.#undoReach?.guards !== guards) this.#undoReach = { guards, reach: await this.#reachOfUndo(record) }
+    const { protections, freezes } = this.#undoReach.reach
+    const holders = new Set([...protections, ...freezes].map(({ path }) => path.at(-1)!))
+    if (holders.size === 0) return null
+    const includes = (id: number): boolean => query.includes!(id) && guards.isUnder(database.catalog, id, holders)
+    return await judge(ownerOfProposal(record), { ...query, includes })
+  }
+
+  async #reachOfUndo (record: ProposalRecord): Promise<GuardReach> {
+    try {
+      const { repair, ...write } = await this.#undoWrite(record, '')
+      return await this.#context.database.reachOf(write)
+    } catch (error) {
+      if (!(error instanceof Problem) || uncertainCodes.includes(error.code)) throw error
+      // The undo itself fails in the same way.
+      return noReach
+    }
   }
 
   async #takeBack (record: ProposalRecord, verdict: Verdict, isOverdue: boolean): Promise<void> {
