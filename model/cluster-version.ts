@@ -19,6 +19,7 @@ function versionFor (draft: CommandDraft): number {
   // Only `VersionRaiser` can raise the version, because it does not pass this check.
   if (draft.kind === 'cluster-version') return draft.version
   if (draft.kind === 'write' && draft.mark?.deletes === true) return 5
+  if (draft.kind === 'write' && describesClusterStep(draft)) return 5
   if (draft.kind === 'guard' || (draft.kind === 'write' && concernsGuards(draft))) return 4
   if (storesPeople(draft) || storesMark(draft)) return 4
   if (draft.kind === 'proposal-erase') return 4
@@ -40,6 +41,10 @@ function versionFor (draft: CommandDraft): number {
   const { skipsSchemas, then, else: otherwise = [] } = draft
   if (then.some(needsVersion3) || otherwise.some(needsVersion3)) return 3
   return skipsSchemas === true || then.some(needsVersion2) || otherwise.some(needsVersion2) ? 2 : firstClusterVersion
+}
+
+function describesClusterStep ({ attribution }: WriteDraft): boolean {
+  return (attribution?.review?.skippedStages ?? attribution?.review?.automatic) !== undefined
 }
 
 function usesVersion4 ({ rollout }: { rollout?: Rollout }): boolean {

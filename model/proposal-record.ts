@@ -139,7 +139,8 @@ export interface Update extends Pick<ProposalRecord, 'id' | 'version' | 'state'>
 export type ProposalStep = Creation | Update
 
 export const reviewFields = [
-  'proposal', 'approver', 'approverRoot', 'rollout', 'undoneProposal', 'emergency', 'skippedBy', ...commitFields,
+  'proposal', 'approver', 'approverRoot', 'rollout', 'undoneProposal', 'emergency', 'skippedBy', 'skippedStages',
+  'automatic', ...commitFields,
 ] as const
 
 export const proposalLimits = {
@@ -196,4 +197,9 @@ export function reviewOf (change: Review): Review {
 /** Returns most of the size that a step adds to its command. */
 export function stepBytesOf (step: ProposalStep | undefined): number {
   return step !== undefined && 'content' in step ? step.proposal.contentBytes : 0
+}
+
+/** Returns the fields that say how a write has bypassed stages or a freeze. */
+export function bypassOf ({ emergency, skippedBy, skippedStages }: Review): Review {
+  return reviewOf({ emergency, skippedBy, skippedStages } as Review)
 }

@@ -10,7 +10,8 @@ export function authorText (identity: string | undefined, { root, actor }: Respo
 }
 
 /** Says how a change has bypassed stages or a freeze. Returns undefined for other changes. */
-export function bypassText ({ emergency, skippedBy }: Review): string | undefined {
+export function bypassText ({ emergency, skippedBy, skippedStages }: Review): string | undefined {
   if (emergency !== undefined) return `EMERGENCY: ${emergency}`
-  return skippedBy === undefined ? undefined : `STAGES SKIPPED by ${skippedBy}`
+  if (skippedBy !== undefined) return `STAGES SKIPPED by ${skippedBy}`
+  return skippedStages === undefined ? undefined : 'STAGES SKIPPED for lack of consumers'
 }

@@ -11,6 +11,10 @@ export function approverText ({ approver, approverRoot }: Pick<Change, 'approver
 /** Returns the proposal or rollout behind a change, or null for a direct write. */
 function originOf (change: Change): { text: string, href: string } | null {
   const { proposal, rollout, undoneProposal } = change
+  if (change.automatic === true) {
+    const id = String(undoneProposal ?? rollout)
+    return { text: `the cluster takes back rollout ${id}`, href: link(['rollouts', id]) }
+  }
   if (proposal !== undefined) {
     return { text: `proposal ${proposal}, approved by ${approverText(change)}`, href: link(['proposals', String(proposal)]) }
   }
@@ -22,7 +26,7 @@ export function hasOrigin (change: Change): boolean {
   return originOf(change) !== null || change.commit !== undefined
 }
 
-/** Says that a change was an emergency, or that a person has skipped its stages. Shows nothing for other changes. */
+/** Says that a change was an emergency, or that its stages were skipped. Shows nothing for other changes. */
 export function Bypass ({ change, isBrief = false }: { change: Change, isBrief?: boolean }) {
   const text = bypassText(change)
   if (text === undefined) return null

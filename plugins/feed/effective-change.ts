@@ -1,3 +1,4 @@
+import { bypassOf } from '../../model/proposal-record.ts'
 import { readEffectiveValue, type CachedDatabase, type EffectiveValue } from '../../storage/read/inheritance.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import { dataOf, expiryMembers, headOf, type Change, type Scope } from '../../storage/rows/change.ts'
@@ -64,7 +65,7 @@ export async function effectiveChange (
     ...(uncovered === null && { ttlSeconds, expiresAt, previousJson, lease }),
     expired,
     // Every reader learns that a change has bypassed a protection.
-    ...(isOwn ? notes : { emergency: notes.emergency, skippedBy: notes.skippedBy }),
+    ...(isOwn ? notes : bypassOf(notes)),
   }).slice(0, -1) + expiryMembers(uncovered ?? {})
   data = uncovered?.data ?? data
   const text = data === undefined ? Buffer.from(`${head}}`) : Buffer.concat([Buffer.from(`${head},"data":`), data, closing])

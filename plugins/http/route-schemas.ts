@@ -104,7 +104,7 @@ export const change = Type.Object({
   writeEnd: Type.Optional(Type.Integer({ description: 'Revision of the last change of the same atomic write. Absent for the last change, and for changes before cluster version 2.' })),
   ...expiry,
   expired: Type.Optional(Type.Boolean({ description: 'True if the end of a TTL or a lease has caused this change: a deletion, or a put of the value that applies again. Otherwise absent.' })),
-  author: Type.Optional(Type.String({ description: 'Identity of the caller. Absent for anonymous callers.' })),
+  author: Type.Optional(Type.String({ description: 'Identity of the caller. Absent for anonymous callers, and for the cluster itself.' })),
   ...attribution,
   proposal: Type.Optional(Type.Integer({ description: 'Id of the approved proposal that has caused the change.' })),
   approver: Type.Optional(Type.String({ description: 'Identity that approved the proposal. Absent for changes without approval.' })),
@@ -113,6 +113,8 @@ export const change = Type.Object({
   undoneProposal: Type.Optional(Type.Integer({ description: 'Id of the proposal or rollout that the change takes back.' })),
   emergency: Type.Optional(Type.String({ description: 'The reason of an emergency write, which passes protections and freezes.' })),
   skippedBy: Type.Optional(Type.String({ description: 'The caller that has finished the rollout before the end of its stages, or `anonymous`.' })),
+  skippedStages: Type.Optional(Type.Integer({ description: 'Number of stages that the rollout has skipped, because no consumer could try the change.' })),
+  automatic: Type.Optional(Type.Boolean({ description: 'True if the cluster has taken back the values of a rollout. The change then has no `author`. Otherwise absent.' })),
   ...commit,
   message: Type.Optional(Type.String({ description: messagePurpose })),
   promotedFrom: Type.Optional(Type.Object({

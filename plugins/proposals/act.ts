@@ -18,7 +18,9 @@ import { detailOf } from './problem-detail.ts'
 import { conflictWrite } from './keeper.ts'
 import { locate, type LocatedProposal } from './locate.ts'
 import { isVisible, Permitted, type ProposalAction } from './permitted.ts'
-import { conditionalWrite, conflictCodes, finalWrite, partyOf, stepWrite, type Transition } from './step-writes.ts'
+import {
+  asAutomatic, conditionalWrite, conflictCodes, finalWrite, partyOf, stepWrite, type Transition,
+} from './step-writes.ts'
 
 export type Decision = Exclude<ProposalAction, 'renew' | 'undo'>
 
@@ -159,7 +161,7 @@ async function endOutdated (app: FastifyInstance, record: ProposalRecord, proble
   const { database, raft } = app
   const conflict = await findProposalConflict(database, await readProposalContent(database.store, record.id))
   const reason = conflict ?? detailOf(app, problem).split('. ', 1)[0]!
-  await raft.propose(conflictWrite(record, reason))
+  await raft.propose(asAutomatic(conflictWrite(record, reason), database.clusterVersion))
   const { state } = database.proposals.byId.get(record.id)!
   if (state === 'outdated' || state === 'aborted') return reason
   throw new Problem('PROPOSAL_CHANGED', { id: record.id })

@@ -3,6 +3,7 @@ import { asSharedWork } from '../../lib/pacing/own-time.ts'
 import { repeat } from '../../lib/periodic.ts'
 import { Problem } from '../../model/problem.ts'
 import type { LeaderContext } from './keeper.ts'
+import { asAutomatic } from './step-writes.ts'
 
 const tickMs = 50
 
@@ -14,7 +15,7 @@ export function leaderContextOf ({ database, raft }: FastifyInstance): LeaderCon
     database,
     leaderTerm: () => raft.leaderTime?.term ?? null,
     // A write can start a batch that also has the writes of others.
-    propose: (write) => asSharedWork(() => raft.propose(write)),
+    propose: (write) => asSharedWork(() => raft.propose(asAutomatic(write, database.clusterVersion))),
     now: () => performance.now(),
     time: () => raft.clock.now,
   }

@@ -70,6 +70,14 @@ export function abortWrite (record: ProposalRecord, reason: string): WriteDraft 
   return stepWrite(record, { state: 'aborted', event: { type: 'aborted', reason } })
 }
 
+/** Marks an abort, a retry or an undo that the cluster has decided on. Returns other writes as they are. */
+export function asAutomatic (write: WriteDraft, clusterVersion: number): WriteDraft {
+  const { step, attribution } = write
+  const type = step !== undefined && 'event' in step ? step.event?.type : undefined
+  if (clusterVersion < 5 || (type !== 'aborted' && type !== 'retried' && type !== 'undone')) return write
+  return { ...write, attribution: { ...attribution, review: { ...attribution?.review, automatic: true } } }
+}
+
 export function operationOf (change: ProposedChange, message: string | undefined): Operation {
   const { data, before, inherited, inheritedFrom, ...operation } = change
   return { ...operation, ...data !== undefined && { data: Buffer.from(data) }, ...message !== undefined && { message } }

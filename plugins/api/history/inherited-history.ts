@@ -1,4 +1,4 @@
-import { reviewOf } from '../../../model/proposal-record.ts'
+import { bypassOf, reviewOf } from '../../../model/proposal-record.ts'
 import { readCatalogHistory, rewind, type InverseStep } from '../../../storage/read/branch.ts'
 import { firstRevisionOf } from '../../../storage/read/history-gaps.ts'
 import { allChanges, readEach } from '../../../storage/read/history.ts'
@@ -124,13 +124,14 @@ class InheritedHistory {
     const tenant = this.#catalog.tenantById(this.#path.at(-1)!)
     if (tenant === null) return null
     const switches = this.#switches.get(scope.collection) ?? []
-    const { timestamp, collection, tenant: from, writeEnd, emergency, skippedBy } = headOf(change.text)
+    const head = headOf(change.text)
+    const { timestamp, collection, tenant: from, writeEnd } = head
     if (scope.key === null) {
       const shared = switches.find((one) => one.revision === revision)?.shared
       if (shared === undefined) return null
       // For the tenant, the deletion of a shared collection is the end of its sharing.
       const fields = { revision, timestamp, type: 'collection-update', tenant: tenant.name, collection, from, writeEnd }
-      return this.#withNotes(change, Buffer.from(JSON.stringify({ ...fields, emergency, skippedBy, data: { shared } })))
+      return this.#withNotes(change, Buffer.from(JSON.stringify({ ...fields, ...bypassOf(head), data: { shared } })))
     }
     // Readers never saw the states inside a write, so its old or its new value was not shared with them.
     const isInWrite = (other: number): boolean => other > this.#previous && other <= lastOfWrite(change)
@@ -151,8 +152,8 @@ class InheritedHistory {
     const head = headOf(change.text)
     const { author, root, actor, message, tags, promotedFrom } = head
     const restricted = this.#query.access.seesChange(change) && { tags, promotedFrom }
-    // `text` already has the last two.
-    const review = { ...reviewOf(head), emergency: undefined, skippedBy: undefined }
+    // `text` already has these.
+    const { emergency, skippedBy, skippedStages, ...review } = reviewOf(head)
     const notes = JSON.stringify({ author, root, actor, ...review, message, ...restricted })
     return notes === '{}' ? entry : { ...entry, text: `${entry.text.slice(0, -1)},${notes.slice(1)}` }
   }

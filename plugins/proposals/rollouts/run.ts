@@ -4,6 +4,7 @@ import { freezeText, type Freeze } from '../../../model/protection.ts'
 import { isTrialStage, rolloutLimits, withoutTrial, type Rollout, type Stage } from '../../../model/rollout.ts'
 import type { WriteDraft } from '../../../model/types.ts'
 import type { Verdict } from '../../../model/verdict/types.ts'
+import { assertNoLateValue } from '../../../storage/plan/late-values.ts'
 import { findProposalConflict } from '../../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../../storage/read/proposals.ts'
 import { ownerOfProposal } from '../../../storage/rows/proposals.ts'
@@ -319,12 +320,22 @@ export class RolloutRun {
     try {
       const next = await nextStep(this.#context, this.#record, content, view)
       if (next !== null) return await ('pauseCause' in next ? this.#pause(next) : this.#sendAdvance(next, content))
-      const rollout = finishedRollout(database, this.#rollout)
-      await this.#send(finalWrite(this.#record, content, { state: 'applied', event: { type: 'finished' }, rollout, term: this.#term }))
+      await this.#finish(content)
     } catch (error) {
       if (!(error instanceof Problem) || uncertainCodes.includes(error.code)) throw error
       await this.#stopAfter(error, content)
     }
+  }
+
+  async #finish (content: ProposalContent): Promise<void> {
+    const { database } = this.#context
+    const rollout = finishedRollout(database, this.#rollout)
+    const write = finalWrite(this.#record, content, { state: 'applied', event: { type: 'finished' }, rollout, term: this.#term })
+    // An emergency write can have hidden the values from the picked processes.
+    await assertNoLateValue(database, write.then)
+    const skippedStages = rollout.stages.filter(({ state }) => state === 'skipped').length
+    if (skippedStages > 0 && database.clusterVersion >= 5) write.attribution!.review!.skippedStages = skippedStages
+    await this.#send(write)
   }
 
   /** @param content required with overrides */

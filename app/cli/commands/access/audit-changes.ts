@@ -51,10 +51,10 @@ export async function auditChanges (tenant: string, options: PeriodOptions): Pro
     if (options.json) stdout.write(changes.map((change) => `${toJsonText(change)}\n`).join(''))
     else await printChanges(changes, records, total === 0)
     total += changes.length
-    for (const { approval, emergency, skippedBy, commit, confirmedRef } of changes) {
+    for (const { approval, emergency, skippedBy, skippedStages, commit, confirmedRef } of changes) {
       counts[approval]++
       if (emergency !== undefined) bypassed.emergency++
-      if (skippedBy !== undefined) bypassed.skipped++
+      if ((skippedBy ?? skippedStages) !== undefined) bypassed.skipped++
       if (commit !== undefined) commits.set(confirmedRef, (commits.get(confirmedRef) ?? 0) + 1)
     }
     const cut = 'The history no longer has the start of the period. Set a later --since, or restore a backup.'
@@ -104,7 +104,8 @@ function explainOldNode (error: unknown): never {
 }
 
 function approvalOf (change: HistoryChange): Approval {
-  const { approver, expired, from, author } = change
+  const { approver, automatic, expired, from, author } = change
+  if (automatic === true) return 'automatic'
   if (approver !== undefined) return 'approved'
   if (expired === true) return 'automatic'
   if (isPushed(change)) return 'commit'
@@ -134,7 +135,11 @@ function blockOf (row: string[]): string {
 function rowOf (change: Change, review: string | undefined): string[] {
   const { revision, timestamp, author, approval, message = '' } = change
   const marks = {
-    approved: review!, commit: review!, none: withNote('NOT APPROVED', review), automatic: 'automatic', unknown: withNote('UNKNOWN', review),
+    approved: review!,
+    commit: review!,
+    none: withNote('NOT APPROVED', review),
+    automatic: withNote('automatic', review),
+    unknown: withNote('UNKNOWN', review),
   }
   const person = authorText(author, change) ?? '-'
   // Programs read the text that release 0.3.0 printed for a deletion, so the inherited value follows it.
