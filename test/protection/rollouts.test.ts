@@ -1,4 +1,5 @@
-import t from 'tap'
+import t, { type Test } from 'tap'
+import { run } from '../app/command.ts'
 import { Fleet } from '../rollouts/fleet.ts'
 import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
@@ -7,6 +8,7 @@ import { waitFor } from '../support/wait-for.ts'
 t.jobs = 8
 
 const node = await startNode(t)
+await waitFor(() => node.app.database.clusterVersion >= 5, 'cluster version 5')
 const long = [{ ring: '5%', seconds: 3600 }]
 const pathOf = (tenant: string) => `/tenants/${encodeURIComponent(tenant)}`
 const protect = (tenant: string, stages: object[]) => node.put(`${pathOf(tenant)}/protection`, { stages })
@@ -58,6 +60,32 @@ t.test('picks a process if the ring of a protection has no consumer, and needs n
   for (const id of ids) await fleet.event(id, 'finished')
   t.strictSame(ids.map((id) => fleet.record(id).rollout!.stages[0]!.state), ['passed', 'skipped'])
   t.equal(fleet.exposed.length, 1)
+  const { stdout, stderr } = await run(t, ['audit', fleet.tenant], { CHANGEWELL_URL: node.url })
+  const mark = `rollout ${ids[1]}, STAGES SKIPPED for lack of consumers`
+  t.strictSame(stdout.match(/rollout \d+, STAGES SKIPPED[^)]*/g), [mark, mark], 'the new collection and its key')
+  t.match(stderr, '2 changes with skipped stages.')
+})
+
+t.test('picks a process if the author names the empty ring of a protection', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  await fleet.write([{ type: 'tenant-create', tenant: `${fleet.tenant}/web/canary`, ring: true }])
+  await fleet.add(3)
+  await protect(fleet.tenant, [{ ring: 'canary', seconds: 3600 }])
+  const id = await fleet.start(undefined, [{ ring: 'canary', seconds: 3600 }, { ring: '100%', seconds: 0 }])
+  t.equal((await fleet.event(id, 'stage-confirmed')).ring, 'canary')
+  t.equal(fleet.exposed.length, 1)
+})
+
+t.test('aborts a rollout whose value an emergency has hidden for a while', async (t) => {
+  const fleet = await Fleet.create(t, node, ['api', 'web'])
+  await fleet.add(2, 'api')
+  await protect(fleet.tenant, [{ ring: '5%', seconds: 1 }])
+  await node.post('/imports', { changes: [fleet.put('OTHER', 1, 'web')] }, emergency)
+  const id = await start(fleet)
+  await node.post(`/rollouts/${id}/pause`, {})
+  await node.post('/imports', { changes: [{ ...fleet.put('MODE', 'old', 'web'), ttlSeconds: 3600 }] }, emergency)
+  await node.post(`/rollouts/${id}/resume`, {})
+  t.match((await fleet.event(id, 'aborted')).reason, /"MODE" has a temporary value/)
 })
 
 t.test('pauses the rollouts that reach a frozen tenant until the freeze ends', async (t) => {
@@ -132,4 +160,51 @@ t.test('undoes a bad last write in a protected and frozen tenant', async (t) => 
   await last!.report({ revision: revision - 1, rejected: { revision, reason: 'invalid' } })
   await fleet.event(id, 'undone')
   t.equal((await node.get(`${pathOf(fleet.tenant)}/collections/env/keys/MODE`)).body.data, 'old')
+})
+
+/** Stores a default for `dev` and the frozen `prod`. The instance in `dev` rejects it. */
+async function rejectInDev (t: Test, seconds: number) {
+  const fleet = await Fleet.create(t, node, ['dev', 'prod'])
+  const [[dev], [prod]] = [await fleet.add(1, 'dev'), await fleet.add(1, 'prod')]
+  // The watch cannot end before the next report of this instance.
+  const report = (state: object) => node.post(`${pathOf(`${fleet.tenant}/prod`)}/consumers`, {
+    name: 'late', instance: 'late-1', inherit: true, intervalSeconds: 600, ...state,
+  })
+  await report({ revision: node.app.database.revision })
+  const id = await fleet.start(undefined, [{ ring: '5%', seconds }])
+  const { revision } = (await node.post(`/rollouts/${id}/finish`, {})).body
+  await node.put(`${pathOf(`${fleet.tenant}/prod`)}/freeze`, { reason: 'r' })
+  await waitFor(() => dev!.revision >= revision && prod!.revision >= revision, 'the last write')
+  dev!.kill()
+  await dev!.report({ revision: revision - 1, rejected: { revision, reason: 'invented' } })
+  const mode = async () => (await node.get(`${pathOf(fleet.tenant)}/collections/env/keys/MODE`)).body.data
+  return { fleet, id, revision, report, mode }
+}
+
+t.test('keeps a last write in a frozen tenant if only a consumer elsewhere rejects it', async (t) => {
+  const { fleet, id, revision, report, mode } = await rejectInDev(t, 0)
+  await report({ revision })
+  t.match((await fleet.event(id, 'unconfirmed')).reason, /^not undone, because no protected or frozen tenant has failed: .*invented/)
+  t.equal(fleet.record(id).rollout!.outcome!.result, 'bad')
+  t.equal(await mode(), 'new')
+})
+
+t.test('still watches the frozen tenant after a rejection elsewhere', async (t) => {
+  const { fleet, id, revision, report, mode } = await rejectInDev(t, 3600)
+  await report({ revision: revision - 1, rejected: { revision, reason: 'real' } })
+  t.match((await fleet.event(id, 'undone')).reason, /real/)
+  t.equal(await mode(), 'old')
+})
+
+t.test('undoes a last write that reaches no protected value for any consumer', async (t) => {
+  const fleet = await Fleet.create(t, node, ['dev', 'prod'])
+  await fleet.write([fleet.put('MODE', 'own', 'prod')])
+  await protect(`${fleet.tenant}/prod`, long)
+  const [dev] = await fleet.add(1, 'dev')
+  const id = await fleet.start(undefined, long)
+  const { revision } = (await node.post(`/rollouts/${id}/finish`, {})).body
+  await waitFor(() => dev!.revision >= revision, 'the last write')
+  dev!.kill()
+  await dev!.report({ revision: revision - 1, rejected: { revision, reason: 'invalid' } })
+  t.match((await fleet.event(id, 'undone')).reason, /invalid/)
 })

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import t from 'tap'
+import { splitAddress } from '../../discovery/address.ts'
+import { parseStages } from '../../model/stage-notation.ts'
 import { run } from '../app/command.ts'
 import { production, put, startTeam } from '../proposals/team.ts'
 import { matches } from '../support/matches.ts'
@@ -10,7 +12,7 @@ import { waitFor } from '../support/wait-for.ts'
 
 const team = await startTeam(t)
 const { node, admin, ann, bob } = team
-await waitFor(() => node.app.database.clusterVersion >= 4, 'cluster version 4')
+await waitFor(() => node.app.database.clusterVersion >= 5, 'cluster version 5')
 
 const stages = [{ ring: '5%', seconds: 600 }, { ring: '25%', seconds: 1800 }]
 const pathOf = (tenant: string) => `/tenants/${encodeURIComponent(tenant)}`
@@ -19,6 +21,7 @@ const codeOf = async (changes: object[], more = {}, headers: RequestHeaders = ad
   await send(changes, more, headers)).body.code ?? 'written'
 const remove = (key: string, tenant: string) => ({ type: 'delete', tenant, collection: 'env', key })
 const sharing = (tenant: string, shared: boolean) => ({ type: 'collection-update', tenant, collection: 'env', shared })
+const environment = { CHANGEWELL_URL: node.url, CHANGEWELL_TOKEN: admin.authorization.slice('Bearer '.length) }
 
 let count = 0
 
@@ -46,8 +49,6 @@ t.test('lets a write pass that changes no protected value', async (t) => {
   await protect(prod)
   t.equal(await codeOf([put('B', 3, top)]), 'written', 'hidden by an override')
   t.equal(await codeOf([put('A', 1, top)]), 'written', 'the same value')
-  t.equal(await codeOf([put('A', 1, web)]), 'written', 'an override with the inherited value')
-  t.equal(await codeOf([remove('A', web)]), 'written', 'its deletion')
   t.equal(await codeOf([put('C', 3, top)]), 'STAGES_REQUIRED', 'the override ends')
   t.equal(await codeOf([put('B', 4, top), remove('B', prod)]), 'STAGES_REQUIRED')
   const tenant = `${prod}/new`
@@ -56,9 +57,31 @@ t.test('lets a write pass that changes no protected value', async (t) => {
   t.equal(await codeOf([put('A', 6, tenant)]), 'STAGES_REQUIRED', 'which is then protected')
 })
 
+t.test('guards the readers without inheritance, which gain or lose an override with the inherited value', async (t) => {
+  const { top, prod, web } = await company()
+  await team.write(put('B', 1, top), put('B', 1, web))
+  await protect(prod)
+  t.equal(await codeOf([put('A', 1, web)]), 'STAGES_REQUIRED')
+  t.equal(await codeOf([remove('B', web)]), 'STAGES_REQUIRED')
+  await freeze(web)
+  t.equal(await codeOf([remove('B', web)], { rollout: true }), 'TENANT_FROZEN')
+})
+
+t.test('keeps the rules of cluster version 4 until all nodes have the later ones', async (t) => {
+  const { node, admin, write } = await startTeam(t, { clusterVersionMax: 4 })
+  await waitFor(() => node.app.database.clusterVersion === 4, 'cluster version 4')
+  await write({ type: 'collection-create', tenant: 'acme', collection: 'env' }, sharing('acme', true), put('A', 1, 'acme'))
+  await node.put(`${pathOf(production)}/protection`, { stages }, admin)
+  for (const change of [put('A', 1), remove('A', production)]) {
+    t.equal((await node.post('/imports', { changes: [change] }, admin)).status, 200)
+  }
+})
+
 t.test('does not confirm a guessed value to a caller who cannot read it', async (t) => {
   const { prod, web } = await company()
+  await team.write(put('A', 1, web))
   await protect(prod)
+  t.equal(await codeOf([put('A', 1, web)]), 'written')
   const writer = await team.create('blind', { write: [web] })
   t.equal(await codeOf([put('A', 1, web)], {}, writer), 'STAGES_REQUIRED')
 })
@@ -89,6 +112,61 @@ t.test('keeps the protection through a rename, and for a new tenant after a dele
   matches(t, (await send([put('A', 3, top)])).body, { code: 'STAGES_REQUIRED', tenant: `${top}/next` })
 })
 
+t.test('gives a renamed and deleted tenant its protection and its freeze back', async (t) => {
+  const [{ top, prod, web }, other] = [await company(), await company()]
+  const emergency = { ...admin, 'changewell-emergency': 'test' }
+  const live = `${top}/live`
+  await protect(web)
+  await freeze(prod)
+  await node.put(pathOf(prod), { name: live }, emergency)
+  const { revision } = (await node.delete(`${pathOf(live)}?recursive=true`, emergency)).body
+  await freeze(other.prod)
+  await team.write(...[prod, web].map((tenant) => ({ type: 'tenant-create', tenant })))
+  t.equal(await codeOf([put('A', 2, web)]), 'written', 'a new tenant with the earlier name')
+  t.equal((await node.post(`/changes/${revision}/undo`, {}, admin)).status, 200)
+  matches(t, (await send([put('A', 2, `${live}/web`)])).body, { code: 'TENANT_FROZEN', tenant: live })
+  await unfreeze(live)
+  matches(t, (await send([put('A', 2, `${live}/web`)])).body, { code: 'STAGES_REQUIRED', tenant: `${live}/web` })
+})
+
+t.test('moves the protection of a deleted tenant when its parent is renamed', async (t) => {
+  const { top, prod, web } = await company()
+  await protect(web)
+  const { revision } = (await node.delete(`${pathOf(web)}?recursive=true`, { ...admin, 'changewell-emergency': 'test' })).body
+  t.equal((await node.put(pathOf(prod), { name: `${top}/live` }, admin)).status, 200)
+  t.equal((await node.post(`/changes/${revision}/undo`, {}, admin)).status, 200)
+  matches(t, (await send([put('A', 2, top)])).body, { code: 'STAGES_REQUIRED', tenant: `${top}/live/web` })
+})
+
+t.test('lists the freeze of a deleted tenant until somebody ends it', async (t) => {
+  const { web } = await company()
+  const frozen = async () => (await node.get('/protections', admin)).body.freezes.some(({ tenant }: any) => tenant === web)
+  await freeze(web)
+  await node.delete(`${pathOf(web)}?recursive=true`, { ...admin, 'changewell-emergency': 'test' })
+  t.equal(await frozen(), true)
+  t.strictSame((await unfreeze(web)).body, { wasFrozen: true, remaining: [] })
+  t.equal(await frozen(), false)
+  t.equal((await unfreeze(web)).body.code, 'TENANT_NOT_FOUND')
+})
+
+t.test('stores the name that a protected tenant has got in cluster version 4', async (t) => {
+  const dataDir = join(tempDir(t), 'data')
+  const emergency = { 'changewell-emergency': 'test' }
+  const earlier = await startNode(t, { dataDir, clusterVersionMax: 4 })
+  await waitFor(() => earlier.app.database.clusterVersion === 4, 'cluster version 4')
+  await earlier.post('/tenants', { name: 'prod' })
+  await earlier.put('/tenants/prod/protection', { stages })
+  await earlier.put('/tenants/prod', { name: 'live' }, emergency)
+  await earlier.app.close()
+  const later = await startNode(t, { dataDir })
+  // Only a node that has started completely raises the version.
+  const peer = splitAddress(await later.app.raft.listen('127.0.0.1', 0))
+  await later.app.raft.announce({ peer, api: splitAddress(new URL(later.url).host) })
+  await waitFor(() => later.app.database.clusterVersion >= 5, 'cluster version 5')
+  await later.delete('/tenants/live', emergency)
+  matches(t, (await later.get('/protections')).body.protections, [{ tenant: 'live' }])
+})
+
 t.test('needs no stages for locks and expiry, also in a freeze', async (t) => {
   const { prod, web } = await company()
   const { id: lease } = (await node.post('/leases', { ttlSeconds: 600 }, admin)).body
@@ -115,6 +193,54 @@ t.test('refuses stages that are less careful than the protection', async (t) => 
   matches(t, (await send([put('A', 2, prod)], { rollout: true, dryRun: true })).body, {
     staging: { stages: [{ percent: 5, source: 'protection' }, { percent: 25 }] },
   })
+})
+
+t.test('refuses a stage that gives the values to more instances before those of the protection', async (t) => {
+  const { prod } = await company()
+  await team.write(...['canary', 'eu'].map((name) => ({ type: 'tenant-create', tenant: `${prod}/${name}`, ring: true })))
+  const codeFor = (notation: string) => codeOf([put('A', 2, prod)], { stages: parseStages(notation), dryRun: true })
+  await protect(prod, { stages: parseStages('canary:10m,25%:10m') })
+  for (const own of ['100%:0s,canary:10m', '1%:10m,canary:10m', 'eu:0s,canary:10m,25%:10m', 'canary:10m,eu:0s,25%:10m']) {
+    t.equal(await codeFor(own), 'STAGES_REQUIRED', own)
+  }
+  for (const own of ['canary:10m,25%:10m,eu:0s', 'canary:1h,1%:0s,20%:10m,100%:0s']) t.equal(await codeFor(own), 'written', own)
+})
+
+t.test('refuses a rollout of a value that would arrive when a temporary one ends', async (t) => {
+  const { top, prod, web } = await company()
+  const temporary = (key: string, data: number, tenant: string, more = {}) => ({ ...put(key, data, tenant), ttlSeconds: 600, ...more })
+  await team.write(temporary('A', 5, web), put('B', 1, prod), put('KEPT', 1, web), temporary('KEPT', 2, web, { keepPrevious: true }))
+  await protect(prod)
+  const hiddenBy = async (...changes: object[]) => {
+    const { body } = await send(changes, { rollout: true, dryRun: true })
+    assert.ok(body.code === 'STAGES_REQUIRED' || body.staging !== undefined, JSON.stringify(body))
+    return body.temporaryValue && `${body.temporaryValue.tenant} ${body.temporaryValue.key}`
+  }
+  t.equal(await hiddenBy(put('A', 2, top)), `${web} A`, 'a default')
+  t.equal(await hiddenBy(remove('A', top)), `${web} A`, 'its deletion')
+  t.equal(await hiddenBy(temporary('A', 2, prod)), `${web} A`, 'a temporary default')
+  t.equal(await hiddenBy(sharing(top, false)), `${web} A`, 'the end of sharing')
+  t.equal(await hiddenBy(put('B', 9, prod), temporary('B', 1, prod, { keepPrevious: true })), `${prod} B`, 'a new previous value')
+  t.equal(await hiddenBy(remove('B', prod), temporary('B', 1, prod)), `${prod} B`, 'a deletion before a TTL')
+  t.equal(await hiddenBy(put('B', 9, prod), temporary('B', 1, web)), `${web} B`, 'a new override')
+  t.equal(await hiddenBy(put('A', 5, top)), undefined, 'the value of the override')
+  t.equal(await hiddenBy(put('A', 2, top), remove('A', web)), undefined, 'with the end of the override')
+  t.equal(await hiddenBy(put('A', 2, top), put('A', 5, web)), undefined, 'with a permanent override')
+  t.equal(await hiddenBy(put('KEPT', 3, prod)), undefined, 'a permanent override returns')
+  const { code, stderr } = await run(t, ['put', `${top}/env`, 'A', '2'], environment)
+  t.equal(code, 1)
+  t.match(stderr, `A has a temporary value in ${web}/env. Nothing was written.`)
+})
+
+t.test('refuses an undo whose temporary value would uncover a new default', async (t) => {
+  const { top, prod } = await company()
+  await team.write({ ...put('A', 5, prod), ttlSeconds: 600 })
+  const { revision } = (await send([put('A', 5, prod)])).body
+  await protect(prod)
+  const undo = async () => (await node.post(`/changes/${revision}/undo`, { dryRun: true }, admin)).body
+  matches(t, await undo(), { changes: [{ key: 'A', ttlSeconds: 600 }] })
+  t.equal(await codeOf([put('A', 2, top)]), 'written')
+  matches(t, await undo(), { code: 'STAGES_REQUIRED', canStage: false })
 })
 
 t.test('refuses a rollout whose TTL would delete a permanent value without a stage', async (t) => {
@@ -196,6 +322,39 @@ t.test('stores the reason of an emergency, which needs the role write', async (t
   }
   const { revision } = (await send([put('A', 2, prod)], {}, { ...admin, ...emergency })).body
   t.equal((await node.get(`/changes/${revision}`, ann)).body.emergency, 'база перегружена')
+})
+
+t.test('names no author for the values that the cluster takes back', async (t) => {
+  const { prod } = await company()
+  const ring = `${prod}/canary`
+  await team.write({ type: 'tenant-create', tenant: ring, ring: true })
+  const report = (tenant: string, state: object = { revision: node.app.database.revision }) => (
+    node.post(`${pathOf(tenant)}/consumers`, { name: 'web', instance: 'web-1', inherit: true, intervalSeconds: 600, ...state }, admin))
+  const reject = (tenant: string, revision: number) => report(tenant, { revision: revision - 1, rejected: { revision, reason: 'invalid' } })
+  async function stage (data: number): Promise<number> {
+    await report(ring)
+    const { id } = (await send([put('A', data, prod)], { stages: [{ ring: 'canary', seconds: 3600 }] })).body
+    await team.until(id, ({ events }) => events.some(({ type }: any) => type === 'stage-started'))
+    return id
+  }
+  const lastChange = async () => (await node.get(`/changes/${node.app.database.revision}`, admin)).body
+  const originOf = ({ author, automatic }: Record<string, unknown>) => ({ hasAuthor: author !== undefined, automatic })
+
+  await node.post(`/rollouts/${await stage(2)}/abort`, {}, admin)
+  t.strictSame(originOf(await lastChange()), { hasAuthor: true, automatic: undefined }, 'the abort of a person')
+
+  const aborted = await stage(3)
+  await reject(ring, node.app.database.revision)
+  await team.until(aborted, 'aborted')
+  t.strictSame(originOf(await lastChange()), { hasAuthor: false, automatic: true }, 'the abort of the cluster')
+
+  const undone = await stage(4)
+  await report(prod)
+  await reject(prod, (await node.post(`/rollouts/${undone}/finish`, {}, admin)).body.revision)
+  await team.until(undone, 'undone')
+  t.strictSame(originOf(await lastChange()), { hasAuthor: false, automatic: true }, 'its undo')
+  const { stdout } = await run(t, ['audit', prod], environment)
+  t.strictSame(stdout.split('\n')[0]!.split('\t').slice(2, 4), ['-', `automatic (undoes rollout ${undone}, by the cluster)`])
 })
 
 t.test('lists only the entries at, above and below the tenants of a caller', async (t) => {
