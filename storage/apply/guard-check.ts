@@ -68,7 +68,7 @@ export class GuardCheck {
       return
     }
     const row = tenant.collections.get(collection)
-    if (row === undefined) return
+    if (row === undefined || this.#regionsOf(tenant).length === 0) return
     if (key === undefined) this.#inspectCollection(operation, { tenant, collection: row })
     else this.#inspectKey(operation, { tenant, collection: row })
   }
