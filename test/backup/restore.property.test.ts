@@ -3,20 +3,16 @@ import t from 'tap'
 import { readBackup } from '../../formats/backup/read.ts'
 import { restoreBackup } from '../../storage/backup/restore.ts'
 import { Database } from '../../storage/database/database.ts'
-import { restartLeases, startNewCluster } from '../../storage/database/new-cluster.ts'
-import { takeOver } from '../../storage/database/take-over.ts'
 import { readExpiringKeys } from '../../storage/read/expiry.ts'
-import { deadlineRows } from '../../storage/rows/expiry.ts'
-import { catalogRevisionKey, metaKeys } from '../../storage/rows/keys.ts'
-import { decodeLostRanges, decodePosition } from '../../storage/rows/meta.ts'
+import { metaKeys } from '../../storage/rows/keys.ts'
 import type { Store } from '../../storage/rows/store.ts'
 import type { Command, WriteCommand } from '../../model/types.ts'
 import { answersOf, historyOf } from '../support/backup/answers.ts'
+import { comparableRows, convert, same } from '../support/backup/comparison.ts'
 import { createPart } from '../support/backup/create-part.ts'
 import { beginning, housekeeping, rejection, schemaWrite, tokenCommand, version3, write } from '../support/database/arbitrary-commands.ts'
 import { proposalSteps } from '../support/database/arbitrary-proposals.ts'
-import { assertExpiryIndex } from '../support/database/expiry-index.ts'
-import { allRows, applyAll, streamed } from '../support/database/filled-database.ts'
+import { applyAll, streamed } from '../support/database/filled-database.ts'
 import fc, { holds } from '../support/fast-check.ts'
 import { MemoryRows, MemoryStore } from '../support/store/memory-store.ts'
 
@@ -119,7 +115,7 @@ t.test('a restored database answers like the original, also after the same write
     const copy = new MemoryRows()
     const { clusterId } = await restoreBackup(new MemoryStore(copy), readBackup(streamed(parts)), { now })
     await original.close()
-    await convert(new MemoryStore(rows), clusterId)
+    await convert(new MemoryStore(rows), clusterId, now)
 
     original = await Database.open(new MemoryStore(rows))
     const restored = await Database.open(new MemoryStore(copy))
@@ -154,38 +150,3 @@ t.test('a backup of one tenant has the earlier states of this tenant, and nothin
     assert.deepEqual(answers.filter((answer) => !isInside(answer) && (!isParent(answer) || answer.includes(' collection '))), [])
   }), { numRuns: 25 })
 })
-
-/** Turns the original data into a new cluster, as a restore does. */
-async function convert (store: Store, clusterId: string): Promise<void> {
-  const batch = store.batch()
-  const position = decodePosition(await store.get('meta', metaKeys.applied))
-  startNewCluster(batch, position, decodeLostRanges(await store.get('meta', metaKeys.lostRanges)), now, clusterId)
-  await batch.write()
-  await restartLeases(store)
-  await takeOver(store, {}, now)
-  await store.close()
-}
-
-/**
- * Returns all rows without the checksum, which also depends on commands that changed no data. Rows that undo a change
- * to a tenant depend on the time of each trim, so only their answers count.
- */
-async function comparableRows (store: Store): Promise<string[]> {
-  const skipped = [`meta ${metaKeys.applied.toString('hex')} `]
-  skipped.push(`history ${catalogRevisionKey(0).toString('hex', 0, 1)}`)
-  // The deadlines of a deleted collection stay until they are due, and a backup lacks them.
-  skipped.push(`catalog ${deadlineRows.start.toString('hex')}`)
-  await assertExpiryIndex(store)
-  const position = decodePosition(await store.get('meta', metaKeys.applied))
-  const rows = (await allRows(store)).filter((row) => !skipped.some((start) => row.startsWith(start)))
-  return [...rows, JSON.stringify({ ...position, checksum: 0 })]
-}
-
-function same (found: string[], expected: string[]): void {
-  const [foundRows, expectedRows] = [new Set(found), new Set(expected)]
-  const differences = [
-    ...found.filter((row) => !expectedRows.has(row)).map((row) => `unexpected: ${row}`),
-    ...expected.filter((row) => !foundRows.has(row)).map((row) => `missing: ${row}`),
-  ]
-  if (differences.length > 0) throw new Error(differences.slice(0, 10).join('\n'))
-}

@@ -4,8 +4,12 @@ import { chainChecksum, checksumOf } from '../../storage/rows/checksum.ts'
 import { Database } from '../../storage/database/database.ts'
 import { metaKeys } from '../../storage/rows/keys.ts'
 import type { RowOperation } from '../../storage/rows/store.ts'
-import type { Command } from '../../model/types.ts'
+import { supportedClusterVersion } from '../../model/cluster-version.ts'
+import { addTimestamp } from '../../model/command.ts'
+import type { Command, CommandDraft, Operation } from '../../model/types.ts'
+import { stepWrite } from '../../plugins/proposals/step-writes.ts'
 import { applyAll, filled, someCommands } from '../support/database/filled-database.ts'
+import { startProposal } from '../support/database/start-proposal.ts'
 import { matches } from '../support/matches.ts'
 import { MemoryStore } from '../support/store/memory-store.ts'
 import { write } from '../support/store/helpers.ts'
@@ -35,6 +39,30 @@ t.test('different lists of commands have different checksums', async (t) => {
     t.strictSame({ index, revision }, { index: database.applied.index, revision: database.revision })
     t.equal(seen.get(value), undefined, `${what} has the same checksum as ${seen.get(value)}`)
     seen.set(value, what)
+  }
+})
+
+t.test('covers the content of guards, marks and proposals', async (t) => {
+  const put = (data: string): Operation => ({ type: 'put', tenant: 'a', collection: 'c', key: 'k', data: Buffer.from(data) })
+  const drafts: Record<string, (text: string, database: Database) => CommandDraft | Promise<CommandDraft>> = {
+    protection: (text) => ({ kind: 'guard', tenant: 'a', change: { action: 'protect', stages: [], exempt: [text] } }),
+    freeze: (reason) => ({ kind: 'guard', tenant: 'a', change: { action: 'freeze', reason } }),
+    mark: (content) => ({ kind: 'write', compare: [], then: [], mark: { tenant: 'a', kind: 'git', ifVersion: 0, content } }),
+    proposal: (text, database) => startProposal(database, [put(text)], []),
+    async step (reason, database) {
+      await applyAll(database, [addTimestamp(await startProposal(database, [put('1')], []), 2000, 0)])
+      return stepWrite(database.proposals.byId.get(1)!, { state: 'rejected', event: { type: 'rejected', reason } })
+    },
+  }
+  for (const [what, draftOf] of Object.entries(drafts)) {
+    const checksums = new Set<string>()
+    for (const text of ['1', '2']) {
+      const database = await filled(new MemoryStore(), 1)
+      await applyAll(database, [{ kind: 'cluster-version', timestamp: 2000, version: supportedClusterVersion }])
+      await applyAll(database, [addTimestamp(await draftOf(text, database), 2000, 0)])
+      checksums.add(database.checksum.value)
+    }
+    t.equal(checksums.size, 2, what)
   }
 })
 

@@ -1,26 +1,12 @@
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import type { Test } from 'tap'
-import { Cluster, ClusterNode, type ApiResponse, type ClusterView } from '../../support/cluster/cluster.ts'
+import { Cluster, type ApiResponse, type ClusterNode } from '../../support/cluster/cluster.ts'
 import { Proxy } from '../../support/cluster/proxy.ts'
+import { SecuredNode } from '../../support/cluster/secured-node.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { startEndpoint } from '../endpoint.ts'
 import { Balancer } from './balancer.ts'
-
-/** Sends requests as the administrator by default. */
-class SecuredNode extends ClusterNode {
-  credentials: Record<string, string> = {}
-
-  override call (method: string, path: string, body?: unknown, headers = {}): Promise<ApiResponse> {
-    return super.call(method, path, body, { ...this.credentials, ...headers })
-  }
-
-  /** A node that has just started cannot check credentials before it hears from the leader. */
-  override async view (): Promise<ClusterView> {
-    await waitFor(async () => (await this.get('/cluster')).status !== 503, `${this.name} to check credentials`, 60)
-    return await super.view()
-  }
-}
 
 /** Three nodes with authentication, their balancer, and the endpoint of the health check `errors`. */
 export class Site {
