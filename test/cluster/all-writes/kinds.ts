@@ -3,7 +3,7 @@
  * command, action, event or field therefore needs a scenario.
  */
 import { accessActions, type Attribution, type TokenRecord } from '../../../model/access.ts'
-import { markKinds } from '../../../model/mark.ts'
+import { markKinds, type MarkChange } from '../../../model/mark.ts'
 import {
   proposalEventTypes, proposalStates, reviewFields, type Creation, type NewProposal, type ProposalContent, type ProposalRecord,
   type ProposalStep, type Update,
@@ -30,6 +30,7 @@ const operationFields: AllOf<keyof Omit<Operation, 'expired' | 'writeEnd' | 'res
   promotedFrom: 1, ttlSeconds: 1, keepPrevious: 1, lease: 1, keepsExpiry: 1,
 }
 const attributionFields: AllOf<keyof Attribution> = { tokenId: 1, root: 1, actor: 1, review: 1 }
+const markFields: AllOf<keyof MarkChange> = { tenant: 1, kind: 1, ifVersion: 1, content: 1, deletes: 1 }
 const stepFields: AllOf<keyof Creation | keyof Update> = {
   proposal: 1, content: 1, replaces: 1, id: 1, version: 1, state: 1, event: 1, rollout: 1, term: 1, access: 1,
 }
@@ -62,7 +63,8 @@ const groups = {
   change: changeTypes,
   attribution: Object.keys(attributionFields),
   review: reviewFields,
-  mark: markKinds,
+  mark: Object.keys(markFields),
+  'mark kind': markKinds,
   step: Object.keys(stepFields),
   proposal: Object.keys(proposalFields),
   content: Object.keys(contentFields),
@@ -124,7 +126,7 @@ function kindsOfWrite (write: WriteCommand): string[] {
     ...then.flatMap((operation) => [...named('change', operation.type), ...fieldsOf('operation', operation)]),
     ...fieldsOf('attribution', attribution),
     ...fieldsOf('review', attribution?.review),
-    ...mark === undefined ? [] : named('mark', mark.kind),
+    ...mark === undefined ? [] : [...fieldsOf('mark', mark), ...named('mark kind', mark.kind)],
     ...step === undefined ? [] : [...fieldsOf('step', step), ...kindsOfStep(step)],
   ]
 }

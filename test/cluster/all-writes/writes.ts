@@ -54,10 +54,12 @@ export const writes = {
   },
 
   async * marks (team) {
-    const { site, tenant, web } = team
+    const { site, tenant, web, api } = team
     await team.import([team.put('A', 1)], { mark: { tenant, kind: 'git', ifVersion: 0, parts: ['AAAA'] }, commit })
     await site.send('PUT', `${pathOf(web)}/marks/folder`, { ifVersion: 0, parts: ['BBBB'] })
+    await site.send('PUT', `${pathOf(api)}/marks/folder`, { ifVersion: 0, parts: ['BBBB'] })
     yield
+    await site.send('DELETE', `${pathOf(api)}/marks/folder`)
     await site.send('PUT', `${pathOf(tenant)}/marks/git`, { ifVersion: 1, parts: ['CCCC'] })
     await team.write('PUT', pathOf(web), { name: `${web}-2` })
     const { revision } = await team.write('DELETE', `${pathOf(`${web}-2`)}?recursive=true`)
