@@ -1,4 +1,7 @@
-/* Makes every kind of write while nodes are killed. The Raft log proves each kind, and is the reference for the backups. */
+/*
+ * Makes every kind of write while nodes are killed. The Raft log proves each kind, and is the reference for the
+ * backups.
+ */
 import { once } from 'node:events'
 import t from 'tap'
 import { readBackup } from '../../../formats/backup/read.ts'
@@ -65,7 +68,8 @@ function hasInstalledSnapshot ({ process }: ClusterNode): boolean {
 
 /** Downloads the backups again if the leader has added an entry in the meantime. */
 async function backUpAllNodes (): Promise<{ index: number, backups: Buffer[] }> {
-  const indexes = (): Promise<number[]> => Promise.all(cluster.nodes.map(async (node) => (await node.view()).checksum.index))
+  const indexes = (): Promise<number[]> => (
+    Promise.all(cluster.nodes.map(async (node) => (await node.view()).checksum.index)))
   let index = 0
   let backups: Buffer[] = []
   await waitFor(async () => {

@@ -5,8 +5,8 @@
 import { accessActions, type Attribution, type TokenRecord } from '../../../model/access.ts'
 import { markKinds, type MarkChange } from '../../../model/mark.ts'
 import {
-  proposalEventTypes, proposalStates, reviewFields, type Creation, type NewProposal, type ProposalContent, type ProposalRecord,
-  type ProposalStep, type Update,
+  proposalEventTypes, proposalStates, reviewFields, type Creation, type NewProposal, type ProposalContent,
+  type ProposalRecord, type ProposalStep, type Update,
 } from '../../../model/proposal-record.ts'
 import { guardActions } from '../../../model/protection.ts'
 import { stageStates, type Rollout, type Stage } from '../../../model/rollout.ts'
@@ -16,13 +16,16 @@ import {
 
 type AllOf<Name extends string> = Record<Name, 1>
 
+/* eslint-disable @stylistic/object-property-newline -- These objects are lists of names. */
 const commands: AllOf<SingleCommand['kind']> = {
-  bootstrap: 1, write: 1, reject: 1, forget: 1, trim: 1, 'trim-tenants': 1, settings: 1, node: 1, 'node-remove': 1, 'cluster-version': 1,
-  access: 1, 'tokens-used': 1, expiry: 1, 'lease-grant': 1, 'lease-revoke': 1, guard: 1, 'proposal-erase': 1,
+  bootstrap: 1, write: 1, reject: 1, forget: 1, trim: 1, 'trim-tenants': 1, settings: 1, node: 1, 'node-remove': 1,
+  'cluster-version': 1, access: 1, 'tokens-used': 1, expiry: 1, 'lease-grant': 1, 'lease-revoke': 1, guard: 1,
+  'proposal-erase': 1,
 }
 const writeFields: AllOf<keyof WriteCommand> = {
-  kind: 1, timestamp: 1, author: 1, attribution: 1, receipt: 1, idempotency: 1, skipsSchemas: 1, expiryClock: 1, compare: 1, then: 1,
-  else: 1, expectedTenantNames: 1, expectedCollections: 1, step: 1, repair: 1, isBlind: 1, mark: 1, parts: 1,
+  kind: 1, timestamp: 1, author: 1, attribution: 1, receipt: 1, idempotency: 1, skipsSchemas: 1, expiryClock: 1,
+  compare: 1, then: 1, else: 1, expectedTenantNames: 1, expectedCollections: 1, step: 1, repair: 1, isBlind: 1, mark: 1,
+  parts: 1,
 }
 /** The omitted fields are not in the Raft log. */
 const operationFields: AllOf<keyof Omit<Operation, 'expired' | 'writeEnd' | 'restoredExpiry'>> = {
@@ -35,26 +38,29 @@ const stepFields: AllOf<keyof Creation | keyof Update> = {
   proposal: 1, content: 1, replaces: 1, id: 1, version: 1, state: 1, event: 1, rollout: 1, term: 1, access: 1,
 }
 const proposalFields: AllOf<keyof NewProposal> = {
-  author: 1, needsApproval: 1, message: 1, tenants: 1, scope: 1, changeCount: 1, contentBytes: 1, plan: 1, rollout: 1, commit: 1,
-  commitUrl: 1, confirmedRef: 1,
+  author: 1, needsApproval: 1, message: 1, tenants: 1, scope: 1, changeCount: 1, contentBytes: 1, plan: 1, rollout: 1,
+  commit: 1, commitUrl: 1, confirmedRef: 1,
 }
 /** Only the state machine sets the omitted fields of this list and the following ones. */
 const contentFields: AllOf<keyof Omit<ProposalContent, 'isErased'>> = {
   changes: 1, compare: 1, expectedTenantNames: 1, expectedCollections: 1, skipsSchemas: 1, mark: 1,
 }
 const tokenFields: AllOf<keyof Omit<TokenRecord, 'root' | 'formerRoots' | 'lastUsedAt'>> = {
-  name: 1, id: 1, rights: 1, hash: 1, previous: 1, expiresAt: 1, creator: 1, parent: 1, sponsor: 1, people: 1, createdAt: 1,
+  name: 1, id: 1, rights: 1, hash: 1, previous: 1, expiresAt: 1, creator: 1, parent: 1, sponsor: 1, people: 1,
+  createdAt: 1,
 }
 const settingFields: AllOf<keyof Omit<Settings, 'protections' | 'freezes'> | keyof SettingsCommand> = {
-  kind: 1, timestamp: 1, author: 1, settings: 1, expectedHash: 1, historyDays: 1, historyChanges: 1, historyBytes: 1, heartbeatMs: 1,
-  electionMs: 1, webhooks: 1, tenants: 1, healthChecks: 1, defaultStages: 1,
+  kind: 1, timestamp: 1, author: 1, settings: 1, expectedHash: 1, historyDays: 1, historyChanges: 1, historyBytes: 1,
+  heartbeatMs: 1, electionMs: 1, webhooks: 1, tenants: 1, healthChecks: 1, defaultStages: 1,
 }
 const rolloutFields: AllOf<keyof Rollout> = {
-  stages: 1, unstaged: 1, lease: 1, overrides: 1, clusterId: 1, isHeld: 1, waitedMs: 1, watchSeconds: 1, trial: 1, retry: 1, outcome: 1,
+  stages: 1, unstaged: 1, lease: 1, overrides: 1, clusterId: 1, isHeld: 1, waitedMs: 1, watchSeconds: 1, trial: 1,
+  retry: 1, outcome: 1,
 }
 const stageFields: AllOf<keyof Stage> = {
   ring: 1, seconds: 1, check: 1, percent: 1, source: 1, group: 1, rings: 1, state: 1, bakedMs: 1, habits: 1,
 }
+/* eslint-enable @stylistic/object-property-newline */
 
 const groups = {
   command: Object.keys(commands),

@@ -16,7 +16,9 @@ async function jobOf ({ site }: Team): Promise<Headers> {
 }
 
 /** Creates another token if the response with the secret is lost. */
-async function createToken ({ site, tenant }: Team, creator: Headers, fields: object = {}): Promise<{ name: string, headers: Headers }> {
+async function createToken (
+  { site, tenant }: Team, creator: Headers, fields: object = {}
+): Promise<{ name: string, headers: Headers }> {
   for (;;) {
     const name = randomUUID()
     const { secret } = await site.send('POST', '/tokens', { name, read: [tenant], write: [tenant], ...fields }, creator)
