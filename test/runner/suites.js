@@ -14,7 +14,7 @@ const folders = {
   ],
   ecosystem: [
     'clients/java', 'clients/spring', 'test/bench', 'test/console', 'test/deploy', 'test/discovery/network',
-    'test/docs/clients', 'test/kubernetes', 'test/proxies', 'test/upgrade',
+    'test/docs/clients', 'test/kubernetes', 'test/proxies', 'test/rollouts/weather', 'test/upgrade',
   ],
 }
 
@@ -39,7 +39,6 @@ const ecosystem = {
   'test/docs': ['event-source', 'examples', 'git', 'identity-providers', 'openapi', 'readme', 'schemathesis', 'single-sign-on'],
   'test/flags': ['providers'],
   'test/rollouts': ['apply', 'chat', 'prometheus', 'warnings'],
-  'test/rollouts/weather': ['matrix'],
   'test/sealed': ['recipes', 'terminal'],
   'test/tls': ['curl-and-openssl'],
   'test/transfer': ['incomplete-sources', 'other-readers', 'small-heap'],

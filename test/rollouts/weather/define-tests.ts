@@ -1,4 +1,9 @@
-/* Turns kinds into tests that run side by side. All assertions about instances use only what these have printed. */
+/*
+ * Turns kinds into tests that run side by side, with one process for each instance. All assertions about instances use
+ * only what these have printed. To run a part:
+ *
+ *     node test/run.js --grep 'hangs .*size 3' test/rollouts/weather/small-services.test.ts
+ */
 import { totalmem } from 'node:os'
 import type { Test } from 'tap'
 import { matches } from '../../support/matches.ts'
@@ -17,26 +22,29 @@ export interface Selection {
   sizes: number[]
 }
 
-/** An instance needs about 15 MiB of its own, and all together get a quarter of the memory. */
-const processes = new Quota(Math.min(400, totalmem() / 4 / (15 * 2 ** 20)))
+/**
+ * An instance needs about 15 MiB of its own, and those of one file get a sixth of the memory. More instances would
+ * leave the nodes too little CPU time, because other test files run too.
+ */
+const processes = new Quota(Math.min(160, totalmem() / 6 / (15 * 2 ** 20)))
 
 /** Three nodes need as much memory as this number of instances. */
 const siteWeight = 25
 
 export async function defineTests (root: Test, { good, bad, sizes }: Selection): Promise<void> {
-  const common = await Site.start(root)
+  // A fault of the cluster must not hit other cases.
+  const common = good.some((kind) => 'disturbSite' in kind) ? undefined : await Site.start(root)
   const cases = [...good.map((kind) => ({ kind, isGood: true })), ...bad.map((kind) => ({ kind, isGood: false }))]
   root.jobs = cases.length * sizes.length
   // Both lists start with the kinds that take longest.
   const rankOf = ({ kind, isGood }: typeof cases[number]): number => isGood ? good.indexOf(kind) / 4 : bad.indexOf(kind)
   for (const { kind, isGood } of cases.sort((a, b) => rankOf(a) - rankOf(b))) {
     const own = sizes.filter((size) => kind.sizes?.includes(size) ?? true)
-    const hasOwnSite = 'disturbSite' in kind
-    for (const group of hasOwnSite ? [own] : own.map((size) => [size])) {
-      const weight = group.reduce((sum, size) => sum + size, hasOwnSite ? siteWeight : 0)
+    for (const group of common === undefined ? [own] : own.map((size) => [size])) {
+      const weight = group.reduce((sum, size) => sum + size, common === undefined ? siteWeight : 0)
       const name = `${isGood ? 'applies' : 'takes back'} a change ${kind.name} (size ${group.join(', ')})`
       root.test(name, (t) => processes.run(weight, async () => {
-        const site = hasOwnSite ? await Site.start(t) : common
+        const site = common ?? await Site.start(t)
         const teams = group.map((size) => new Team(site, size, tempDir(t)))
         try {
           await Promise.all(teams.map((team) => prepare(team, kind)))

@@ -58,7 +58,8 @@ export class Site {
   async #send (method: string, path: string, body: unknown, headers: Record<string, string>): Promise<unknown> {
     let response: ApiResponse | undefined
     await waitFor(async () => {
-      response = await this.cluster.up[0]!.call(method, path, body, headers).catch(() => undefined)
+      // A node accepts one connection in each turn of its event loop, and the polls would delay the instances.
+      response = await this.cluster.up[0]!.call(method, path, body, { ...headers, connection: 'keep-alive' }).catch(() => undefined)
       return response !== undefined && response.status < 500
     }, `${method} ${path}`, 60)
     assert.ok(response!.status < 300, JSON.stringify(response!.body))
