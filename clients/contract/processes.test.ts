@@ -1,4 +1,4 @@
-import t from 'tap'
+import t, { type Test } from 'tap'
 import { freePort } from '../../test/support/free-port.ts'
 import { matches } from '../../test/support/matches.ts'
 import { startNode } from '../../test/support/node.ts'
@@ -7,6 +7,8 @@ import { waitFor } from '../../test/support/wait-for.ts'
 import { Adapter } from './adapter.ts'
 import { testClients } from './case.ts'
 import { FaultProxy, hangUp, respond, silence } from './fault-proxy.ts'
+import type { Language } from './languages.ts'
+import type { Replica } from './replica.ts'
 import { Tenant } from './tenant.ts'
 
 const node = await startNode(t)
@@ -30,7 +32,8 @@ testClients('opening waits for a server that starts later', async (t, adapter) =
   const proxy = await FaultProxy.open(t, node.url)
   proxy.fault = hangUp
   const opening = adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
-  await waitFor(() => proxy.requests.length >= 2, 'two attempts')
+  // This time can include the start of the adapter.
+  await waitFor(() => proxy.requests.length >= 2, 'two attempts', 90)
   proxy.fault = null
   matches(t, await (await opening).dump(), [{ key: 'first' }])
 })
@@ -66,15 +69,30 @@ testClients('the process can end without close()', async (t, _adapter, language)
   t.equal(adapter.process.exitCode, 0)
 })
 
-/** The proxy and the node share one process. With more replicas, their requests can time out on a busy machine. */
 const count = 160
 
+/**
+ * The proxies and the node share one process, which accepts one connection in each turn. If requests wait there until
+ * they time out, their retries keep the queue full. So the replicas open in batches, and the languages take turns.
+ */
+const batchSize = 10
+let previous: Promise<unknown> = Promise.resolve()
+
 testClients(`${count} replicas do not reconnect at the same time after a restart`, async (t, _adapter, language) => {
+  const tested = previous.then(() => testReconnects(t, language))
+  previous = tested.catch(() => {})
+  await tested
+})
+
+async function testReconnects (t: Test, language: Language): Promise<void> {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   const adapter = Adapter.start(t, language)
   const options = { urls: [proxy.url], tenant: tenant.name }
-  const replicas = await Promise.all(Array.from({ length: count }, () => adapter.open(t, options)))
+  const replicas: Replica[] = []
+  while (replicas.length < count) {
+    replicas.push(...await Promise.all(Array.from({ length: batchSize }, () => adapter.open(t, options))))
+  }
   const revision = await tenant.put('second', 2)
   await Promise.all(replicas.map((replica) => replica.reached(revision)))
   const { length } = proxy.requests
@@ -87,4 +105,4 @@ testClients(`${count} replicas do not reconnect at the same time after a restart
   const last = await tenant.put('third', 3)
   await Promise.all(replicas.map((replica) => replica.reached(last)))
   matches(t, await replicas.at(-1)!.dump(), [{ key: 'first' }, { key: 'second' }, { key: 'third' }])
-})
+}
