@@ -85,9 +85,11 @@ const groups = {
   guard: guardActions,
 }
 
-/** These kinds are older than cluster version 3, and have their own tests with real nodes. */
 const omitted = [
+  // These kinds are older than cluster version 3, and have their own tests with real nodes.
   'command: reject', 'command: trim', 'command: trim-tenants', 'command: node-remove', 'write: parts', 'access: auth-enable',
+  // No node sends this command since cluster version 5.
+  'guard: rebind',
 ]
 
 export const requiredKinds = Object.entries(groups).flatMap(([group, names]) => named(group as Group, ...names))
