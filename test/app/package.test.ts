@@ -7,7 +7,7 @@ import { versionChanges } from '../../release/version-changes.ts'
 import { documentedProvider } from '../discovery/documented.ts'
 import { linksOf, readPages } from '../docs/pages.ts'
 import { checkArtifacts } from '../release/artifacts.ts'
-import { cloneForRelease, release, version, withoutReleaseTools } from '../release/release.ts'
+import { cloneForRelease, release, version, withoutReleaseTools as skip } from '../release/release.ts'
 import { project } from '../support/project.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -15,23 +15,18 @@ import { start } from './command.ts'
 import { startDemo } from './demo.ts'
 import { checkNode, freshClone, npm } from './installation.ts'
 
-if (withoutReleaseTools) {
-  t.plan(0, withoutReleaseTools)
-  process.exit()
-}
-
 const [clone, prefix, gitServer, folder] = [cloneForRelease(t), tempDir(t), tempDir(t), join(tempDir(t), 'artifacts')]
 const [modules, command] = [join(prefix, 'lib/node_modules'), join(prefix, 'bin/changewell')]
 const git = (...args: string[]): string => execFileSync('git', args, { cwd: clone, encoding: 'utf8', stdio: 'pipe' })
 
-t.test('changes nothing if a build fails', async (t) => {
+t.test('changes nothing if a build fails', { skip }, async (t) => {
   const before = git('status', '--short', '--ignored')
   await t.rejects(release(t, clone, folder, ['--offline', `-Dmaven.repo.local=${tempDir(t)}`]), /"mvn .*" failed/)
   t.equal(git('status', '--short', '--ignored'), before)
   t.notOk(existsSync(folder))
 })
 
-t.test('changes only the version and the date of the release in the checkout', async (t) => {
+t.test('changes only the version and the date of the release in the checkout', { skip }, async (t) => {
   const untracked = git('ls-files', '--others')
   await release(t, clone, folder)
   t.equal(versionChanges(clone, version).size, 0)
@@ -41,7 +36,7 @@ t.test('changes only the version and the date of the release in the checkout', a
   t.equal(git('ls-files', '--others'), untracked)
 })
 
-t.test('installs the npm package without the checkout and without scripts', async (t) => {
+t.test('installs the npm package without the checkout and without scripts', { skip }, async (t) => {
   git('init', '--bare', join(gitServer, 'changewell.git'))
   git('push', join(gitServer, 'changewell.git'), 'HEAD:refs/heads/main')
   rmSync(clone, { recursive: true })
@@ -49,11 +44,11 @@ t.test('installs the npm package without the checkout and without scripts', asyn
   t.ok(existsSync(command))
 })
 
-t.test('reads a value with each artifact', (t) => checkArtifacts(t, { folder, command, gitServer }))
+t.test('reads a value with each artifact', { skip }, (t) => checkArtifacts(t, { folder, command, gitServer }))
 
-t.test('runs a node with its console and its manual', (t) => checkNode(t, command))
+t.test('runs a node with its console and its manual', { skip }, (t) => checkNode(t, command))
 
-t.test('contains the files that users need, and no others', async (t) => {
+t.test('contains the files that users need, and no others', { skip }, async (t) => {
   const files = new Set(readdirSync(join(modules, 'changewell'), { recursive: true, encoding: 'utf8' }))
   const missing = (await readPages()).filter(({ path }) => files.has(path)).flatMap((page) => (
     linksOf(page).filter(({ target }) => !files.has(target.replace(/\/$/, ''))).map(({ target }) => `${page.path}: ${target}`)))
@@ -65,14 +60,14 @@ t.test('contains the files that users need, and no others', async (t) => {
     'contains RocksDB for the supported systems only')
 })
 
-t.test('runs changewell demo without a checkout', async (t) => {
+t.test('runs changewell demo without a checkout', { skip }, async (t) => {
   const demo = startDemo(t, {}, command)
   await demo.waitForOutput(/Ctrl-C/)
   demo.child.kill('SIGHUP')
   await demo.checkNothingIsLeft()
 })
 
-t.test('runs the demo of the feed', async (t) => {
+t.test('runs the demo of the feed', { skip }, async (t) => {
   const demo = start(t, ['--limit', '200', '--dist', join(modules, 'changewell/dist')], {}, {
     program: [process.execPath, '--import=tsx', join(project, 'bench/demo/index.ts')], cwd: project,
   })
@@ -83,7 +78,7 @@ t.test('runs the demo of the feed', async (t) => {
   t.match(result.stdout, /compared +\d+ keys in \d+ collections, .*: the replica equals the database\n/)
 })
 
-t.test('loads a discovery provider that is installed next to it', async (t) => {
+t.test('loads a discovery provider that is installed next to it', { skip }, async (t) => {
   const provider = join(modules, 'changewell-shared-folder')
   mkdirSync(provider)
   writeFileSync(join(provider, 'package.json'), '{"name":"changewell-shared-folder","type":"module","exports":"./index.js"}')
@@ -103,7 +98,7 @@ t.test('loads a discovery provider that is installed next to it', async (t) => {
   t.equal(execFileSync(process.execPath, ['-e', contract], { cwd: join(prefix, 'lib'), encoding: 'utf8' }), 'function')
 })
 
-t.test('leaves a checkout unchanged after npm ci without development dependencies', async (t) => {
+t.test('leaves a checkout unchanged after npm ci without development dependencies', { skip }, async (t) => {
   const clone = freshClone(t, { hasTestTools: true })
   // A dry run installs nothing, but runs the scripts of the project.
   await npm(clone, 'ci', '--omit=dev', '--dry-run')
