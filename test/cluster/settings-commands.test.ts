@@ -1,12 +1,8 @@
 import t from 'tap'
 import type { Settings } from '../../presentation/responses.ts'
 import { commandsOf } from '../app/command.ts'
-import { previousBuild } from '../prepare/releases.ts'
 import { startEndpoint } from '../rollouts/endpoint.ts'
-import { program } from '../support/build.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
-import { matches } from '../support/matches.ts'
-import { programIn } from '../support/release.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 t.test('loses no change of simultaneous commands on different nodes', async (t) => {
@@ -41,27 +37,4 @@ t.test('loses no change of simultaneous commands on different nodes', async (t) 
     t.strictSame(defaultStages!.map(({ tenant }) => tenant).sort(), names)
   }
   t.ok(await cluster.checksum())
-})
-
-t.test('changes checks while a member runs release 0.3.0', { skip: previousBuild.missing }, async (t) => {
-  const cluster = new Cluster(t, {}, programIn(previousBuild.folder))
-  const old = await cluster.add()
-  await waitFor(async () => (await old.get('/cluster')).body.clusterVersion === 3, 'cluster version 3')
-  const changewell = commandsOf(t, old)
-  const url = await startEndpoint(t, (_, response) => response.end())
-  const plain = url.replace('127.0.0.1', '0.0.0.0')
-  matches(t, await changewell('checks', 'set', 'smoke', url), { code: 0, stderr: /this node cannot test a check/ })
-  matches(t, await changewell('checks', 'set', 'plain', plain, '--allow-http'), { code: 1, stderr: /needs release 0.4.0/ })
-
-  const node = await cluster.add({ CHANGEWELL_JOIN: old.proxy.address })
-  await cluster.settled()
-  await node.kill()
-  node.program = program()
-  await node.start()
-  await cluster.settled()
-  const upgraded = commandsOf(t, node)
-  matches(t, await upgraded('checks', 'set', 'other', url), { code: 0, stderr: /test call: healthy/ })
-  matches(t, await upgraded('checks', 'set', 'plain', plain, '--allow-http'), { code: 1, stderr: /needs cluster version 4/ })
-  matches(t, await upgraded('checks', 'delete', 'smoke'), { code: 0 })
-  matches(t, (await old.get('/cluster/settings?consistency=linearizable')).body.healthChecks, [{ name: 'other' }])
 })

@@ -5,6 +5,8 @@ import { fileURLToPath } from 'node:url'
 import t, { type Test } from 'tap'
 import { Adapter } from '../../clients/contract/adapter.ts'
 import { languages } from '../../clients/contract/languages.ts'
+import { splitAddress } from '../../discovery/address.ts'
+import { supportedClusterVersion } from '../../model/cluster-version.ts'
 import { createDataDirectory } from '../../plugins/raft/new-cluster.ts'
 import { readBackup } from '../../formats/backup/read.ts'
 import { restoreBackup } from '../../storage/backup/restore.ts'
@@ -13,8 +15,9 @@ import { metaKeys } from '../../storage/rows/keys.ts'
 import { formatVersion } from '../../storage/rows/meta.ts'
 import { freePort } from '../support/free-port.ts'
 import { matches } from '../support/matches.ts'
-import { startNode } from '../support/node.ts'
+import { startNode, type TestNode } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'
+import { waitFor } from '../support/wait-for.ts'
 
 const directory = fileURLToPath(new URL('.', import.meta.url))
 /** The name of an example is the format of its database, and the release that has written it. */
@@ -27,12 +30,17 @@ function unpack (t: Test, path: string): string {
   return target
 }
 
+/** Examples have protections, freezes, marks, a trial and a roster file since release 0.4.0. */
+const hasGuards = (example: string): boolean => readFileSync(join(directory, example, 'changes.json'), 'utf8').includes('"pay"')
+
 /** Checks that a node has the data that `create.ts` has written, and accepts writes. */
-async function check (t: Test, example: string, dataDir: string): Promise<void> {
+async function check (t: Test, example: string, dataDir: string): Promise<TestNode> {
   // The timestamps in the example files can be many years old.
   const node = await startNode(t, { dataDir, clockJumpDaysMax: 36_500 })
   const { changes } = JSON.parse(readFileSync(join(directory, example, 'changes.json'), 'utf8')) as { changes: object[] }
-  t.strictSame((await node.get('/changes')).body.changes, changes)
+  const found: Array<{ revision: number, rollout?: number }> = (await node.get('/changes')).body.changes
+  // An open rollout continues, and can add its own changes.
+  t.strictSame(found.filter(({ revision, rollout }) => revision <= changes.length || rollout === undefined), changes)
   const hosts = (list: Array<{ collection?: string }>): object[] => list.filter(({ collection }) => collection === 'hosts')
   t.strictSame(hosts((await node.get('/tenants/acme%2Fsites/changes')).body.changes), hosts(changes))
   t.match((await node.get('/tenants/acme/collections/settings/keys/number')).text, '"data":[12345678901234567890,1.0]')
@@ -40,6 +48,25 @@ async function check (t: Test, example: string, dataDir: string): Promise<void> 
   const retry = await node.put('/tenants/acme/collections/settings/keys/retried', { data: 3 }, { 'idempotency-key': 'example' })
   matches(t, retry, { status: 201, body: { revision: changes.length } })
   matches(t, await node.put('/tenants/acme/collections/settings/keys/new', { data: 4 }), { status: 201 })
+  if (hasGuards(example)) await checkGuards(t, node)
+  return node
+}
+
+async function checkGuards (t: Test, node: TestNode): Promise<void> {
+  const { database, raft } = node.app
+  // Only a node that has announced its addresses raises the cluster version.
+  const peer = splitAddress(await raft.listen('127.0.0.1', 0))
+  await raft.announce({ peer, api: splitAddress(new URL(node.url).host) })
+  await waitFor(() => database.clusterVersion === supportedClusterVersion, 'the newest cluster version')
+  matches(t, (await node.get('/protections')).body, {
+    protections: [{ tenant: 'pay', stages: [{ ring: '50%', seconds: 3600 }], exempt: ['switches'] }],
+    freezes: [{ tenant: 'pay/frozen', reason: 'Incident 212' }],
+  })
+  matches(t, (await node.put('/tenants/pay/collections/env/keys/OTHER', { data: 1 })).body, { code: 'STAGES_REQUIRED' })
+  matches(t, (await node.post('/tenants', { name: 'pay/frozen/new' })).body, { code: 'TENANT_FROZEN' })
+  matches(t, (await node.get('/tenants/pay/marks/git')).body, { version: 1, content: 'Z2l0' })
+  matches(t, (await node.get('/tenants/pay/marks/folder')).body, { version: 1, content: 'Zm9sZGVy' })
+  matches(t, (await node.get('/rollouts/1')).body, { stages: [{ ring: '50%', source: 'protection' }] })
 }
 
 t.test('has an example of each database format', async (t) => {
@@ -53,7 +80,9 @@ for (const example of examples) {
     const store = await openRocksStore(join(unpack(t, pathOf('data.tar.gz')), 'db'))
     t.equal((await store.get('meta', metaKeys.format))?.toString(), formatOf(example), 'the example has the format in its name')
     await store.close()
-    await check(t, example, unpack(t, pathOf('data.tar.gz')))
+    const node = await check(t, example, unpack(t, pathOf('data.tar.gz')))
+    // Without its roster file, a node does not know which consumers to expect.
+    if (hasGuards(example)) t.equal((await node.get('/tenants/acme/consumers')).body.incompleteSeconds, 0, 'reads the roster file')
   })
 
   if (existsSync(pathOf('file.backup'))) {

@@ -5,11 +5,11 @@ import { mavenRepository, micronautJars, nimbusJars, springBootJars, springConsu
 import { commonJsTools, nodeFlagd, nodeFrameworks } from './npm.ts'
 import type { Preparation } from './preparation.ts'
 import { pythonFlagd } from './python.ts'
-import { previousBuild, version1Build, version2Build } from './releases.ts'
+import { previousBuild, version1Build, version2Build, version3Build } from './releases.ts'
 
 /** The lists run in parallel. Each tool has one list, because Maven does not lock its cache. */
 const ecosystem = [
-  [previousBuild, version2Build, version1Build, nodeFrameworks, nodeFlagd, commonJsTools, pythonFlagd],
+  [previousBuild, version3Build, version2Build, version1Build, nodeFrameworks, nodeFlagd, commonJsTools, pythonFlagd],
   [nimbusJars, springConsulJars, micronautJars, mavenRepository, ...Object.values(springBootJars)],
   [goLibraries, consulPrograms, goFlagd],
 ]

@@ -97,6 +97,7 @@ const long = {
   'test/tls': ['ca-rotation', 'listeners'],
   'test/transfer': ['restore-tenant'],
   'test/tree': ['round-trip.property'],
+  'test/upgrade': ['previous-release'],
   'test/uploads': ['leader-changes', 'lines'],
   'test/webhooks': ['restarts'],
 }

@@ -13,7 +13,7 @@ import { clientsIn, programIn } from '../support/release.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { send } from './features-in-use.ts'
-import { restartWith, startThreeNodes, waitForVersion } from './steps.ts'
+import { compiled, restartWith, startThreeNodes, waitForVersion } from './steps.ts'
 
 /** Prints its value and its process id, and ends with its parent. */
 const service = 'echo "WORKERS=$WORKERS pid=$$"; while kill -0 $PPID; do sleep 0.1; done'
@@ -35,11 +35,7 @@ class OldDelivery {
   }
 
   static async start (t: Test, release: string): Promise<OldDelivery> {
-    // The compilers block this process, which also runs the proxies between the nodes.
-    const libraries = clientsIn(release, tempDir(t)).filter(({ missing }) => !missing).map((language) => {
-      const command = language.command({})
-      return { ...language, command: () => command }
-    })
+    const libraries = compiled(clientsIn(release, tempDir(t)))
     const old = programIn(release)
     const delivery = new OldDelivery(t, await startThreeNodes(t, old), old, libraries)
     await delivery.#startConsumers()

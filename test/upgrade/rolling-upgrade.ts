@@ -3,18 +3,25 @@ import type { Test } from 'tap'
 import { writingLanguages } from '../../clients/contract/languages.ts'
 import { supportedClusterVersion as to } from '../../model/cluster-version.ts'
 import { program } from '../support/build.ts'
-import type { ClusterNode } from '../support/cluster/cluster.ts'
+import type { Cluster, ClusterNode } from '../support/cluster/cluster.ts'
 import { clientsIn, programIn } from '../support/release.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { accessSettings, useFeatures } from './features-in-use.ts'
 import { compactLog, makeLeader, restartWith, runProgram, waitForLine, waitForVersion } from './steps.ts'
 import { UpgradingCluster } from './upgrading-cluster.ts'
 
+/** Work that has started with the old release. */
+export interface Work {
+  /** Runs after each step of the upgrade. */
+  check?: () => Promise<void>
+  /** Runs when the version has risen. */
+  complete: () => Promise<void>
+}
+
 interface Options {
   /** The cluster version of the release. */
   from: number
-  /** Starts work with the old release. Returns a function that completes it after the upgrade. */
-  startWork?: (t: Test, node: ClusterNode) => Promise<() => Promise<void>>
+  startWork?: (t: Test, cluster: Cluster) => Promise<Work>
 }
 
 /** Upgrades three nodes from an earlier cluster version, while clients write and libraries of both releases follow. */
@@ -24,8 +31,12 @@ export async function rollingUpgrade (t: Test, release: string, { from, startWor
   const upgrading = await UpgradingCluster.start(t, { old, libraries, settings: accessSettings(t) })
   const { cluster, nodes: [a, b, c] } = upgrading
   await waitForVersion(cluster, from)
-  upgrading.afterStep = await useFeatures(t, cluster)
-  const completeWork = await startWork?.(t, a)
+  const checkFeatures = await useFeatures(t, cluster)
+  const work = await startWork?.(t, cluster)
+  upgrading.afterStep = async (step) => {
+    await checkFeatures(step)
+    await work?.check?.()
+  }
   const upgradeAt = async ({ url }: ClusterNode): Promise<unknown> => {
     const { stdout, stderr } = await runProgram(t, current, ['status', '--json', '--url', url])
     if (stdout === '') throw new Error(`status failed: ${stderr}`)
@@ -55,8 +66,8 @@ export async function rollingUpgrade (t: Test, release: string, { from, startWor
   await restartWith(c, current)
   await waitForLine(c, /snapshot installed/)
   await waitForVersion(cluster, to)
-  await completeWork?.()
   await upgrading.check('the version rises when the last node has the new release')
+  await work?.complete()
   t.strictSame(await upgradeAt(c), { clusterVersion: to, to: undefined, waitsFor: undefined })
   await upgrading.stopAndCheckReplicas()
 

@@ -1,5 +1,6 @@
 import type { Test } from 'tap'
 import type { Environment } from '../../app/read-settings.ts'
+import type { Language } from '../../clients/contract/languages.ts'
 import { start, type CommandResult } from '../app/command.ts'
 import { Cluster, type ClusterNode } from '../support/cluster/cluster.ts'
 import { freePort } from '../support/free-port.ts'
@@ -10,6 +11,17 @@ export function runProgram (
   t: Test, program: string, args: string[], settings: Record<string, string> = {}
 ): Promise<CommandResult> {
   return start(t, args, settings, { program: [process.execPath, program], cwd: project }).ended
+}
+
+/**
+ * Compiles the adapters of the available libraries. Call this before a test starts nodes or adapters: the compilers
+ * block this process, which runs the proxies between the nodes and the timeouts of the adapters.
+ */
+export function compiled (libraries: Language[]): Language[] {
+  return libraries.filter(({ missing }) => !missing).map((language) => {
+    const command = language.command({})
+    return { ...language, command: () => command }
+  })
 }
 
 /** Starts a cluster whose nodes keep their ports after a restart. */

@@ -8,7 +8,7 @@ import { Clients, createCollection } from '../support/cluster/clients.ts'
 import type { Cluster, ClusterNode } from '../support/cluster/cluster.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
-import { compactLog, makeLeader, restartWith, smallLog, startThreeNodes, waitForLine } from './steps.ts'
+import { compactLog, compiled, makeLeader, restartWith, smallLog, startThreeNodes, waitForLine } from './steps.ts'
 
 export interface UpgradeOptions {
   /** The program of the release. */
@@ -42,10 +42,11 @@ export class UpgradingCluster {
   }
 
   static async start (t: Test, { old, libraries, settings }: UpgradeOptions): Promise<UpgradingCluster> {
+    const languages = compiled(libraries)
     const cluster = await startThreeNodes(t, old, { ...smallLog, ...settings })
     await createCollection(cluster.nodes[0]!)
     const urls = cluster.nodes.map(({ url }) => url)
-    const replicas = await Promise.all(libraries.filter(({ missing }) => !missing).map(
+    const replicas = await Promise.all(languages.map(
       (language) => Adapter.start(t, language).open(t, { urls, tenant: 't', folder: tempDir(t) })))
     return new UpgradingCluster(t, cluster, old, replicas)
   }
