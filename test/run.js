@@ -5,6 +5,7 @@ import { availableParallelism } from 'node:os'
 import { join, relative } from 'node:path'
 import { parseArgs } from 'node:util'
 import { bundle, importsOf, output, project } from './runner/bundle.js'
+import { costOf, measureUnit } from './runner/cost.js'
 import { reportCoverage } from './runner/coverage.js'
 import { excerptOf, failureLines, timingTables } from './runner/report.js'
 import { Results } from './runner/results.js'
@@ -21,8 +22,8 @@ Runs all tests, or the tests in the given files and folders. Keeps logs and timi
 
 Suites, which test/runner/suites.js defines (default: all):
   --quick          the tests of "npm test"; they find no other programs, and a skipped test fails
-  --slow           faults, simulation and the client contract
-  --ecosystem      other people's programs, terminals, the console, the manual, packages, upgrades and Kubernetes
+  --slow           faults, simulation, the client contract and the upgrade from the last release
+  --ecosystem      other people's programs, terminals, the console, the manual, packages, older releases and Kubernetes
 
 Options:
   --failed         run only the files whose last run has failed
@@ -32,7 +33,7 @@ Options:
   --grep PATTERN   run only top-level tests whose names match this regular expression
   --jobs N         number of files that run at the same time, at most ${jobsMax} (default: CPU cores + 2)
   --coverage       measure which lines the tests execute, and write a report to .cache/coverage
-  --timings        run nothing, and print where the time of the last runs went
+  --timings        run nothing, and print where the time of the last runs went, and their cost
   --help           print this text`
 
 const { values, positionals } = readArguments()
@@ -46,7 +47,8 @@ if (seed !== undefined && !(/^\d+$/.test(seed) && seed < seedLimit)) fail(`The s
 
 const paths = positionals.map((path) => relative(project, path))
 const results = new Results(seed)
-if (values.timings) end(timingTables(earlierResults()))
+// `.ci/run` reads the last line.
+if (values.timings) end(`${timingTables(earlierResults())}\n\nCost: ${costOf(earlierResults())}`)
 
 const candidates = values.failed ? earlierResults().filter(({ isOk }) => !isOk).map(({ file }) => file) : findTests()
 if (values.failed && candidates.length === 0) end('No recorded run has failed with this seed and this version of Node.js.')
@@ -63,7 +65,7 @@ await Promise.all(Array.from({ length: jobs }, async (_, job) => {
     const { isOk, counts, seconds } = result
     finished.push(result)
     // Success of a part of the file must not replace an earlier failure.
-    if (!isOk || values.grep === undefined) results.save(result)
+    if (!isOk || values.grep === undefined) results.save({ ...result, unitSeconds: measureUnit() })
     console.log(`${isOk ? 'ok' : 'FAILED'} ${finished.length}/${files.length} ${file} (${counts.pass} passed, ${Math.round(seconds)} s)`)
     if (!isOk) console.log(failureLines(result).join('\n'))
   }

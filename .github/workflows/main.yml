@@ -13,4 +13,4 @@ jobs:
     uses: ./.github/workflows/checks.yml
     with:
       command: .ci/run
-      minutes: 40
+      minutes: 45

@@ -13,7 +13,7 @@ jobs:
     uses: ./.github/workflows/checks.yml
     with:
       command: .ci/run
-      minutes: 40
+      minutes: 45
 
   build:
     runs-on: ubuntu-24.04

@@ -49,6 +49,19 @@ test('ends with each failure, repeats only those, and keeps their logs', async (
   t.match(run('node test/run.js --timings').stdout, /^ +\d+ +\d+ {2}test\/good.test.ts$/m)
 })
 
+test('prints a cost that grows with the CPU time of the tests, but not on a slower computer', async (t) => {
+  const { cwd, run } = projectWith(t, { good: 't.pass()' })
+  run('node test/run.js')
+  const path = join(cwd, `.cache/test-results/node-${parseInt(process.versions.node)}/test/good.test.ts.json`)
+  const result = JSON.parse(readFileSync(path, 'utf8'))
+  t.ok(result.unitSeconds > 0)
+  const costs = [[100, 0.002], [300, 0.006], [300, 0.002]].map(([cpuSeconds, unitSeconds]) => {
+    writeFileSync(path, JSON.stringify({ ...result, cpuSeconds, unitSeconds }))
+    return /\nCost: (\d+)\n$/.exec(run('node test/run.js --timings').stdout)?.[1]
+  })
+  t.strictSame(costs, ['50', '50', '150'])
+})
+
 test('explores only random tests, and prints a command with the seed', async (t) => {
   const { run } = projectWith(t, { fixed: 't.pass()', random: "import { seed } from './support/seed.ts'; t.fail('with ' + seed)" })
   const { stdout } = run('node test/run.js --explore')
