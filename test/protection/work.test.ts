@@ -51,7 +51,7 @@ const cases: Record<string, { setup: Operation[], guarded: string[], then: Opera
 }
 
 for (const [name, { setup, guarded, then, exempt = [] }] of Object.entries(cases)) {
-  t.test(`at most triples the work for ${name}`, async (t) => {
+  t.test(`at most doubles the work for ${name}`, async (t) => {
     const database = await Database.open(new MemoryStore())
     const write = (operations: Operation[]): Command => ({ kind: 'write', timestamp: 1, compare: [], then: operations })
     await applyAll(database, [
@@ -67,6 +67,6 @@ for (const [name, { setup, guarded, then, exempt = [] }] of Object.entries(cases
     t.equal(database.settings.protections!.length, guarded.length)
     await database.tryWrite(draft)
     const calls = await callsOf(() => database.tryWrite(draft))
-    t.ok(calls > plain && calls <= 3 * plain, `${plain} calls without protections, and ${calls} with them`)
+    t.ok(calls > plain && calls <= 2 * plain, `${plain} calls without protections, and ${calls} with them`)
   })
 }
