@@ -7,6 +7,32 @@ import { requireAdditionalProperties, type Schema } from './schema.ts'
 
 type Validator = ((data: unknown) => boolean) & { errors?: ErrorObject[] | null }
 
+const ajv = new Ajv({
+  coerceTypes: false,
+  removeAdditional: false,
+  useDefaults: true,
+  allErrors: false,
+  // Adds the invalid value to each error. The problems plugin uses the value to explain the error.
+  verbose: true,
+  allowUnionTypes: true,
+  strictTypes: false,
+  strictTuples: false,
+  addUsedSchema: false,
+  validateFormats: false,
+  // The schemas need no validation, because `Type` creates only valid schemas.
+  validateSchema: false,
+  meta: false,
+  // V8 optimizes the generated code anyway.
+  code: { optimize: false },
+  // Only the OpenAPI document uses these keywords, but Ajv has to know them.
+  keywords: ['example', 'unit', 'limits'],
+})
+
+const validatorOf = oncePerText((schema: Schema) => ajv.compile(schema))
+
+const compileSerializer = SerializerSelector()({}, {})
+const serializerOf = oncePerText((schema: unknown) => compileSerializer({ schema, method: '', url: '', httpStatus: '' }))
+
 /**
  * Returns the compiler for route schemas. Fastify's default compiler changes the body: it removes unknown members and
  * converts `"5"` to a number and `null` to an empty string. The compiler of this function adds defaults to a body, but
@@ -17,32 +43,14 @@ type Validator = ((data: unknown) => boolean) & { errors?: ErrorObject[] | null 
  * set `additionalProperties`.
  */
 export function buildValidatorCompiler (): FastifySchemaCompiler<Schema> {
-  const ajv = new Ajv({
-    coerceTypes: false,
-    removeAdditional: false,
-    useDefaults: true,
-    allErrors: false,
-    // Adds the invalid value to each error. The problems plugin uses the value to explain the error.
-    verbose: true,
-    allowUnionTypes: true,
-    strictTypes: false,
-    strictTuples: false,
-    addUsedSchema: false,
-    validateFormats: false,
-    // The schemas need no validation, because `Type` creates only valid schemas.
-    validateSchema: false,
-    meta: false,
-    // Only the OpenAPI document uses these keywords, but Ajv has to know them.
-    keywords: ['example', 'unit', 'limits'],
-  })
   return ({ schema, httpPart, method, url }) => {
     if (httpPart === 'body') {
       requireAdditionalProperties(schema, `the body of ${method} ${url}`)
-      return compileLazily(() => ajv.compile(schema))
+      return compileLazily(schema)
     }
     if (httpPart === 'querystring') requireAdditionalProperties(schema, `the query of ${method} ${url}`)
     const normalized = httpPart === 'headers' ? withLowerCaseNames(schema) : schema
-    return compileLazily(() => ajv.compile(normalized), buildCoercion(normalized))
+    return compileLazily(normalized, buildCoercion(normalized))
   }
 }
 
@@ -51,22 +59,31 @@ export function buildValidatorCompiler (): FastifySchemaCompiler<Schema> {
  * which saves 250 ms at startup.
  */
 export function buildSerializerCompiler (): FastifySerializerCompiler<unknown> {
-  const compile = SerializerSelector()({}, {})
-  return ({ httpStatus = '', ...route }) => {
-    let serialize: ReturnType<typeof compile> | null = null
+  return ({ schema }) => {
+    let serialize: ReturnType<typeof serializerOf> | null = null
     return (data) => {
-      serialize ??= compile({ ...route, httpStatus })
+      serialize ??= serializerOf(schema)
       return serialize(data)
     }
   }
 }
 
-function compileLazily (compile: () => ValidateFunction, coerce?: (data: Record<string, unknown>) => void): Validator {
+/** Many routes have equal schemas, such as those of their headers. They share one compiled function. */
+function oncePerText<Source, Compiled> (compile: (schema: Source) => Compiled): (schema: Source) => Compiled {
+  const compiled = new Map<string, Compiled>()
+  return (schema) => {
+    const text = JSON.stringify(schema)
+    if (!compiled.has(text)) compiled.set(text, compile(schema))
+    return compiled.get(text)!
+  }
+}
+
+function compileLazily (schema: Schema, coerce?: (data: Record<string, unknown>) => void): Validator {
   let validate: ValidateFunction | null = null
   const check: Validator = (data) => {
     // A route that reads its body as a stream or as bytes validates the content itself.
     if (data instanceof Readable || Buffer.isBuffer(data)) return true
-    validate ??= compile()
+    validate ??= validatorOf(schema)
     coerce?.(data as Record<string, unknown>)
     const valid = validate(data)
     check.errors = validate.errors ?? null
