@@ -4,7 +4,8 @@ const namesMax = 10
 
 /** Formats a whole number for people: `1,500`. */
 export function numberText (value: number): string {
-  return Math.round(value).toLocaleString('en-GB')
+  // `toLocaleString` would load the locale data, which delays the start of a node or a command.
+  return String(Math.round(value)).replace(/\B(?=(\d{3})+$)/g, ',')
 }
 
 /** Formats a size: `512 bytes`, `1.5 MiB`. */

@@ -2,6 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import type { Static } from 'typebox'
 import { auditActions, auditRecordsMax } from '../../../model/access.ts'
+import { numberText } from '../../../lib/amounts.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { readAudit } from '../../../storage/read/access.ts'
 import { BoundedPage } from '../../http/bounded-page.ts'
@@ -42,7 +43,7 @@ export function auditRoute (instance: FastifyInstance): void {
       operationId: 'listAuditRecords',
       summary: 'Read the audit log',
       description: 'Returns the changes of tokens, rules, issuers, settings, hooks and members, newest first. The cluster keeps ' +
-        `${auditRecordsMax.toLocaleString('en-GB')} records. A full log drops the oldest records of the caller with the most, if ` +
+        `${numberText(auditRecordsMax)} records. A full log drops the oldest records of the caller with the most, if ` +
         'that caller has more than a tenth. The log starts with cluster version 2.',
       tags: ['access'],
       querystring: Type.Object({
