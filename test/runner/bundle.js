@@ -1,5 +1,6 @@
 /* Bundles the test files, because loading hundreds of TypeScript modules takes longer than most tests. */
-import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { isBuiltin } from 'node:module'
 import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { build } from 'esbuild'
@@ -9,52 +10,74 @@ const outputs = join(project, '.cache/tests')
 /** Several runs can use the same project at the same time. */
 export const output = join(outputs, String(process.pid))
 
+export const testsBundle = join(output, 'bundle.js')
 /** Tap has a bundle of its own, because it recognizes its stack frames by this folder. */
-export const tapBundle = join(output, 'node_modules/@tapjs/bundle/index.mjs')
+export const tapBundle = join(output, 'node_modules/@tapjs/bundle/index.js')
+
+/** The bundle contains these common packages and their dependencies. Node.js loads all other packages. */
+const bundledPackages =
+  /^(typebox|fastify|@fastify\/(?!swagger-ui)|ajv|env-schema|prom-client|yaml|pino$|commander|jose|asn1js|fast-check)/
+
+/** This module starts the worker for schemas from the file next to it. It gets a bundle instead of the sources. */
+const workerStarter = 'plugins/schemas/lane.ts'
 
 /**
- * Almost every test file loads these packages, which have hundreds of modules. The bundles contain them and their
- * dependencies. Node.js loads all other packages.
+ * Packs all test files into one script, so that they can share its bytecode. A process runs only the modules that its
+ * test file imports. Returns the imports of each module.
  */
-const bundledPackages = /^(typebox|fastify|@fastify\/(?!swagger-ui)|ajv|env-schema|prom-client|yaml)/
-
-/** Bundles each test file, and returns the imports of each module. Shared modules are compiled only once. */
-export async function bundle (entryPoints, isMeasured) {
+export async function bundle (files, isMeasured) {
   // Removes what interrupted runs have left.
   for (const name of existsSync(outputs) ? readdirSync(outputs) : []) {
     if (!isRunning(Number(name))) rmSync(join(outputs, name), { recursive: true, force: true })
   }
-  const options = {
-    absWorkingDir: project,
-    bundle: true,
-    format: 'esm',
-    platform: 'node',
-    target: 'node20',
-    // CommonJS packages need `require` for the modules of Node.js.
-    banner: { js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);" },
-    logLevel: 'warning',
-  }
   const sourcePaths = { name: 'source paths', setup: ({ onLoad }) => { onLoad({ filter: /\.[jt]s$/ }, keepPaths) } }
-  const packages = { name: 'packages', setup: ({ onResolve }) => { onResolve({ filter: /^[^./]/ }, leaveOutPackage) } }
-  const alias = { 'async-hook-domain': './test/runner/tap-domain.js' }
-  await build({ ...options, entryPoints: ['tap'], outfile: tapBundle, alias, plugins: [sourcePaths] })
-  const { metafile } = await build({
-    ...options,
-    entryPoints,
-    outdir: output,
-    outbase: project,
-    splitting: true,
-    sourcemap: 'linked',
-    sourcesContent: isMeasured,
-    // The coverage report would count removed functions as executed.
-    treeShaking: !isMeasured,
-    metafile: true,
-    plugins: [packages, sourcePaths],
+  await buildScript({
+    entryPoints: ['tap'],
+    outfile: tapBundle,
+    format: 'cjs',
+    alias: { 'async-hook-domain': './test/runner/tap-domain.js' },
+    plugins: [sourcePaths],
+  })
+  // With tree shaking, the coverage report would count removed functions as executed.
+  const sourceMaps = { sourcemap: 'linked', sourcesContent: isMeasured, treeShaking: !isMeasured }
+  const loaders = files.map((file) => `${JSON.stringify(file)}: () => import(${JSON.stringify(`./${file}`)})`)
+  const { inputs } = await buildScript({
+    stdin: { contents: `globalThis.testFiles = { ${loaders.join(',\n')} }`, resolveDir: project },
+    outfile: testsBundle,
+    // Only this format allows `await` at the top level of a test file. The result has no `import` and no `export`.
+    format: 'esm',
+    supported: { 'import-meta': false },
+    ...sourceMaps,
+    plugins: [{ name: 'packages', setup: requirePackages }, sourcePaths],
   }).catch(() => {
     process.stdout.write('0 passed, 1 failed\n')
     process.exit(1)
   })
-  return metafile.inputs
+  if (workerStarter in inputs) {
+    await buildScript({
+      entryPoints: ['plugins/schemas/worker.ts'], outfile: join(output, 'plugins/schemas/worker.js'), format: 'cjs', ...sourceMaps,
+    })
+  }
+  writeFileSync(join(output, 'package.json'), '{ "type": "commonjs" }')
+  return inputs
+}
+
+/** Creates a file for `loadScript`, and returns the metafile of esbuild. */
+async function buildScript (options) {
+  const { metafile } = await build({
+    absWorkingDir: project,
+    bundle: true,
+    platform: 'node',
+    target: 'node20',
+    banner: { js: "'use strict';" },
+    metafile: true,
+    logLevel: 'warning',
+    ...options,
+  })
+  // ASCII needs no decoding and half of the memory.
+  const escape = (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
+  writeFileSync(options.outfile, readFileSync(options.outfile, 'utf8').replace(/[\u0080-\uffff]/g, escape))
+  return metafile
 }
 
 function isRunning (id) {
@@ -65,19 +88,34 @@ function isRunning (id) {
   }
 }
 
-function leaveOutPackage ({ path, importer, kind }) {
-  if (path === 'tap') return { path: pathToFileURL(tapBundle).href, external: true }
-  // Pino starts threads from its own files.
-  const isDependency = importer.includes('/node_modules/') && path !== 'pino'
-  return kind === 'entry-point' || isDependency || bundledPackages.test(path) ? undefined : { external: true }
+/** Loads each package outside the bundle with `require`, which runs only if a test file needs the package. */
+function requirePackages ({ onResolve, onLoad }) {
+  onResolve({ filter: /^[^./]/ }, ({ path, importer, kind, namespace }) => {
+    if (namespace === 'imported') return { path, namespace: 'required' }
+    if (namespace === 'required') return { external: true }
+    const isDependency = importer.includes('/node_modules/') && !isBuiltin(path)
+    if (isDependency || bundledPackages.test(path) || kind === 'require-call') return undefined
+    return { path, namespace: 'imported' }
+  })
+  // Without this module in between, each importer would copy all exports of the package.
+  onLoad({ filter: /./, namespace: 'imported' }, ({ path }) => ({
+    contents: `export * from '${path}'; export { default } from '${path}'`,
+  }))
+  onLoad({ filter: /./, namespace: 'required' }, ({ path }) => ({
+    contents: `module.exports = ${path === 'tap' ? 'globalThis.tapExports' : `require('${path}')`}`,
+  }))
 }
 
 /** Tests find other files relative to their own source file. */
 function keepPaths ({ path }) {
   const source = readFileSync(path, 'utf8')
-  const constants = `const sourceUrl = ${JSON.stringify(pathToFileURL(path))}, sourceFolder = ${JSON.stringify(dirname(path))}; `
+  const url = pathToFileURL(path === join(project, workerStarter) ? join(output, 'plugins/schemas/lane.js') : path)
+  const constants = `const sourceUrl = ${JSON.stringify(url)}, sourceFolder = ${JSON.stringify(dirname(path))}; `
   // Does not replace `'import.meta.url'` in quotation marks, which `test/support/build.ts` passes to esbuild.
-  const contents = source.replace(/(?<!['"])import\.meta\.(url|dirname)/g, (_, name) => name === 'url' ? 'sourceUrl' : 'sourceFolder')
+  const contents = source
+    .replace(/(?<!['"])import\.meta\.(url|dirname)/g, (_, name) => name === 'url' ? 'sourceUrl' : 'sourceFolder')
+    // esbuild cannot bundle a module whose name is computed.
+    .replace(/(?<=await |return )import\((?=\w)/g, 'importModule(')
   return { loader: 'default', contents: contents === source ? source : constants + contents }
 }
 

@@ -15,7 +15,7 @@ export async function reportCoverage () {
   })
   // With its own filter for source files, `excludeAfterRemap`, c8 reports every line of a bundle as executed.
   const files = await report.getCoverageMapFromAllCoverageFiles()
-  files.filter((path) => !/(^|\/)(test|bench|contract|node_modules)\//.test(relative(project, path)))
+  files.filter((path) => !/(^|\/)(test|bench|contract|node_modules|\.cache)\//.test(relative(project, path)))
   await report.run()
   process.stdout.write('Coverage of each file: .cache/coverage/index.html\n')
 }

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
-import { output, project, tapBundle } from './bundle.js'
+import { output, project, tapBundle, testsBundle } from './bundle.js'
 import { environmentOf, v8Options } from './environment.js'
 import { withSourceLocations } from './source-locations.js'
 import { suiteOf } from './suites.js'
@@ -12,6 +12,10 @@ const fileSeconds = 900
 
 /** Writes the CPU time of a command and its children to descriptor 3. Node.js cannot measure that of a child. */
 const timed = '"$@" 3>&-; status=$?; times >&3; exit $status'
+
+/** Saving the bytecode of the bundles takes time, so only every tenth test file does it. */
+const filesPerSave = 10
+let started = 0
 
 /** Process ids of the running test files. */
 const running = new Set()
@@ -29,7 +33,8 @@ export async function runFile (file, job, { grep, seed, coverage }) {
   const env = { ...environmentOf(suite), TAP_TIMEOUT: fileSeconds, TAP_GREP: grep, TEST_JOB: job, TEST_SEED: seed }
   // The processes that a test starts inherit this variable.
   if (coverage) env.NODE_V8_COVERAGE = join(output, 'coverage')
-  const scripts = [join(project, 'test/runner/start.js'), tapBundle, join(output, file.replace(/\.ts$/, '.js'))]
+  const mode = started++ % filesPerSave === 0 ? 'save' : 'load'
+  const scripts = [join(project, 'test/runner/start.cjs'), tapBundle, testsBundle, mode, file]
   const child = spawn('sh', ['-c', timed, 'sh', process.execPath, ...v8Options, ...scripts], {
     cwd: project,
     env,

@@ -79,7 +79,7 @@ export interface Child {
 /** Runs a script of this directory as a child process. The shell command must contain `"$@"`. */
 export function startChild (t: Test, script: string, args: string[], shell = 'exec "$@"'): Child {
   const path = fileURLToPath(new URL(script, import.meta.url))
-  const command = [process.execPath, '--import', import.meta.resolve('tsx'), path, ...args]
+  const command = [process.execPath, '--import=tsx', path, ...args]
   const child = spawn('/bin/sh', ['-c', shell, 'sh', ...command], { stdio: ['pipe', 'pipe', 'inherit'] })
   const ended = new Promise<number | null>((resolve) => { child.once('close', resolve) })
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
