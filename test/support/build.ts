@@ -131,10 +131,10 @@ function compile (directory: string, source = project): void {
   // changewell.mjs has no source maps for the coverage report.
   const contents = `import { usesPackage } from './uses-package.ts'
     if (${isMeasured} || usesPackage(process.argv.slice(2))) require('./load-bundle.cjs').loadBundle('program.cjs').main()
-    else import('../changewell.mjs')`
+    else require('./load-bundle.cjs').runCommand()`
   bundle('cjs', {
     stdin: { contents, resolveDir: join(source, 'app') },
-    external: ['*/load-bundle.cjs', '*/changewell.mjs'],
+    external: ['*/load-bundle.cjs'],
     outfile: join(directory, 'app/main.cjs'),
     sourcemap: false,
   })

@@ -3,14 +3,16 @@
  * and later processes reuse it. Node.js 20 has no such cache of its own.
  */
 const { existsSync, readFileSync, renameSync, statSync, writeFileSync } = require('node:fs')
-const { join } = require('node:path')
+const { basename, join } = require('node:path')
 const { cachedDataVersionTag } = require('node:v8')
-const { Script } = require('node:vm')
+const vm = require('node:vm')
 
 /** Tests end most nodes with a signal. By this time, a node has usually started. */
 const saveAfterMs = 5000
 
 const loaded = new Map()
+/** Scripts by the path of their missing cache. */
+const unsaved = new Map()
 
 /** Returns the exports of a CommonJS bundle in this folder. */
 function loadBundle (name) {
@@ -23,17 +25,47 @@ function loadBundle (name) {
 
 function run (path) {
   const command = /^[a-z]*/.exec(process.argv[2] ?? '')[0].slice(0, 20)
-  // V8 compares only the length of the source with that of the cache.
-  const cache = `${path}-${statSync(path).mtimeMs}-${cachedDataVersionTag()}-${command}.cache`
-  const cachedData = existsSync(cache) ? readFileSync(cache) : undefined
-  const script = new Script(readFileSync(path, 'latin1'), { filename: path, cachedData })
-  if (cachedData === undefined) {
-    process.once('exit', (code) => { if (code === 0) save(script, cache) })
-    setTimeout(save, saveAfterMs, script, cache).unref()
-  }
   const module = { exports: {} }
-  script.runInThisContext()(module, module.exports, require, __dirname, importModule)
+  const bundle = compile(readFileSync(path, 'latin1'), path, `${cachesOf(path)}-${command}`)
+  bundle(module, module.exports, require, __dirname, importModule)
   return module.exports
+}
+
+/** Runs changewell.mjs, which compiles each of its modules on first use. */
+function runCommand () {
+  const path = join(__dirname, '../changewell.mjs')
+  const caches = cachesOf(path)
+  vm.compileFunction = (code, parameters, { filename }) => {
+    return compile(`(function (${parameters}) {${code}\n})`, filename, `${caches}-${encodeURIComponent(filename)}`)
+  }
+  const code = readFileSync(path, 'latin1').replace(/^#!.*/, '')
+  compile(`(function () { 'use strict'; ${code}\n})`, path, caches)()
+}
+
+/** Returns the start of the paths of all caches for a file. V8 compares only the length of the source with that of the cache. */
+function cachesOf (path) {
+  return join(__dirname, `${basename(path)}-${statSync(path).mtimeMs}-${cachedDataVersionTag()}`)
+}
+
+/** Returns the value of a function expression. */
+function compile (source, filename, cacheName) {
+  const cache = `${cacheName}.cache`
+  const cachedData = existsSync(cache) ? readFileSync(cache) : undefined
+  const script = new vm.Script(source, { filename, cachedData })
+  if (cachedData === undefined) {
+    if (unsaved.size === 0) scheduleSave()
+    unsaved.set(cache, script)
+  }
+  return script.runInThisContext()
+}
+
+function scheduleSave () {
+  const saveAll = () => {
+    for (const [cache, script] of unsaved) save(script, cache)
+    unsaved.clear()
+  }
+  process.once('exit', (code) => { if (code === 0) saveAll() })
+  setTimeout(saveAll, saveAfterMs).unref()
 }
 
 /** Replaces `import()`, which a cached script cannot use. */
@@ -51,4 +83,4 @@ function save (script, cache) {
   }
 }
 
-module.exports = { loadBundle }
+module.exports = { loadBundle, runCommand }
