@@ -1,7 +1,7 @@
 /*
  * Assigns each test file to a suite. A file is quick unless this module names it or its folder, or it is a property
- * test. Name a file if it needs more than Node.js and this repository. Also name it if it takes more than about 15
- * seconds, unless no other test covers its feature.
+ * test. Name a file if it needs more than Node.js and this repository. Also name it if it takes more than about 5
+ * seconds of CPU time, unless no other quick test covers its feature.
  */
 
 export const suites = ['quick', 'slow', 'ecosystem']
@@ -73,30 +73,47 @@ const dependent = {
 
 /** Slow files with faults, large data or many processes. */
 const long = {
-  'clients/node/test': ['backoff', 'outages', 'writes'],
-  'test/api': ['crowds', 'list-cache', 'retry-receipts', 'stalls'],
+  'clients/node/test': ['backoff', 'memory', 'outages', 'writes'],
+  'test/api': [
+    'crowds', 'imports', 'incident', 'inherited-history', 'list-cache', 'promotions', 'reach', 'retry-receipts',
+    'stalls', 'tenant-history', 'undo',
+  ],
   'test/app': ['call', 'loaded-modules', 'plugins'],
-  'test/app/commands': ['lock', 'outages', 'status', 'watch-gaps', 'watch-signals', 'watch-trimmed'],
-  'test/auth': ['reloads', 'rights-changes', 'visibility'],
-  'test/backup': ['cluster', 'directory', 'format'],
+  'test/app/commands': [
+    'access', 'history', 'lock', 'outages', 'proportion', 'revert', 'rollouts', 'session', 'status', 'synonyms',
+    'watch-gaps', 'watch-signals', 'watch-trimmed',
+  ],
+  'test/auth': ['audit', 'ended-tokens', 'reloads', 'resumed-readers', 'rights-changes', 'routes', 'visibility'],
+  'test/backup': ['cluster', 'commands', 'directory', 'format', 'inheritance'],
+  'test/compatibility': ['commands'],
   'test/consul': ['blocking', 'outage'],
-  'test/delivery': ['churn', 'confirmation', 'consumers', 'run-failures', 'scripts', 'streams', 'sync-repair', 'trials'],
+  'test/delivery': [
+    'churn', 'confirmation', 'consumers', 'messages', 'run-failures', 'scripts', 'streams', 'sync', 'sync-repair',
+    'trials',
+  ],
   'test/discovery': ['broken-provider', 'joining'],
-  'test/feeds': ['concurrent', 'copies', 'cut', 'deleted-tenant', 'history', 'many', 'moves', 'progress', 'shutdown', 'slow'],
+  'test/fairness': ['greedy'],
+  'test/feeds': [
+    'concurrent', 'copies', 'cut', 'deleted-tenant', 'history', 'many', 'moves', 'progress', 'shutdown', 'slow',
+  ],
+  'test/inheritance': ['rings'],
   'test/json': ['patch'],
-  'test/proposals': ['audit', 'notifications'],
+  'test/lint': ['imports', 'plain-english', 'strict-checks'],
+  'test/proposals': ['audit', 'commits', 'erasure', 'notifications', 'renamed-tenants'],
+  'test/protection': ['rollouts'],
   'test/queue': ['kill'],
   'test/raft/log': ['damage', 'kill'],
   'test/raft/snapshots': ['files'],
-  'test/rollouts': ['commands', 'faults', 'health', 'hooks', 'other-writes'],
+  'test/rollouts': ['commands', 'faults', 'health', 'hooks', 'last-write', 'other-writes', 'trial-guards'],
   'test/schemas': ['commands', 'races', 'slow-schemas'],
-  'test/sealed': ['plans'],
-  'test/fairness': ['greedy'],
+  'test/sealed': ['check', 'commands', 'plans'],
   'test/snapshot': ['snapshot'],
-  'test/storage': ['change-blocks', 'damage', 'pending-values', 'rocksdb', 'space', 'thread-pool'],
-  'test/tls': ['ca-rotation', 'listeners'],
-  'test/transfer': ['restore-tenant'],
-  'test/tree': ['round-trip.property'],
+  'test/storage': [
+    'change-blocks', 'compressed-database', 'damage', 'image', 'pending-values', 'rocksdb', 'space', 'thread-pool',
+  ],
+  'test/tls': ['ca-rotation', 'cluster', 'listeners', 'system-authorities'],
+  'test/transfer': ['file-options', 'other-systems', 'restore-tenant'],
+  'test/tree': ['apply', 'dropped-fields', 'round-trip.property', 'spring'],
   'test/upgrade': ['previous-release'],
   'test/uploads': ['leader-changes', 'lines'],
   'test/webhooks': ['restarts'],
