@@ -82,9 +82,12 @@ const marked = fc.tuple(start, fc.constantFrom('b', 'missing'), fc.base64String(
     return { ...await plan(database), mark: { tenant, kind: 'git', ifVersion: version + Number(isOutdated), content } } as WriteDraft
   }])
 
+/** Gives the marks the ids of their tenants. */
+const version5 = fc.constant<Plan[]>([async () => ({ kind: 'cluster-version', version: 5 })])
+
 /** Steps of proposals and rollouts for the collection `c` of the tenant `b`. Each command depends on the data. */
 export const proposalSteps = fc.oneof(
-  fc.tuple(start), fc.tuple(start, advance), fc.tuple(advance), trialPlans, erasure, marked)
+  fc.tuple(start), fc.tuple(start, advance), fc.tuple(advance), trialPlans, erasure, marked, version5)
   .map((plans) => [async () => createRing, ...plans].map((plan) => async (database: Database): Promise<Command> => {
     const write = await plan(database).catch((error) => {
       if (error instanceof Problem) return createRing
