@@ -48,7 +48,7 @@ export async function useGuards (t: Test, cluster: Cluster): Promise<Required<Wo
   }
 
   async function complete (): Promise<void> {
-    await send(first, 'POST', `/rollouts/${id}/finish`)
+    await send(first, 'POST', `/rollouts/${id}/finish`, {})
     await t.resolves(waitFor(() => modes().every((mode) => mode === 'new'), 'the last write of the rollout', 120))
     await send(first, 'DELETE', '/tenants/books/freeze')
     matches(t, (await tryWrite(first, 'books')).body, { revision: Number })
