@@ -48,7 +48,7 @@ const ecosystem = {
 
 /** Files in the folders above that `npm test` still runs. */
 const exceptions = {
-  'test/cluster': ['failover', 'lost-majority'],
+  'test/cluster': ['lost-majority'],
   'test/console': ['functions'],
   'test/crash': ['atomic-batches'],
 }
@@ -102,7 +102,7 @@ const long = {
   'test/proposals': ['audit', 'commits', 'erasure', 'notifications', 'renamed-tenants'],
   'test/protection': ['rollouts'],
   'test/queue': ['kill'],
-  'test/raft/log': ['damage', 'kill'],
+  'test/raft/log': ['damage', 'kill', 'model'],
   'test/raft/snapshots': ['files'],
   'test/rollouts': ['commands', 'faults', 'health', 'hooks', 'last-write', 'other-writes', 'trial-guards'],
   'test/schemas': ['commands', 'races', 'slow-schemas'],
@@ -112,7 +112,7 @@ const long = {
     'change-blocks', 'compressed-database', 'damage', 'image', 'pending-values', 'rocksdb', 'space', 'thread-pool',
   ],
   'test/tls': ['ca-rotation', 'cluster', 'listeners', 'system-authorities'],
-  'test/transfer': ['file-options', 'other-systems', 'restore-tenant'],
+  'test/transfer': ['file-options', 'formats', 'other-systems', 'restore-tenant'],
   'test/tree': ['apply', 'dropped-fields', 'round-trip.property', 'spring'],
   'test/upgrade': ['previous-release'],
   'test/uploads': ['leader-changes', 'lines'],
