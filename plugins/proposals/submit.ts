@@ -14,6 +14,7 @@ import { findDuplicate, storeOnce } from './duplicates.ts'
 import { assertNoOtherRollout } from './other-rollouts.ts'
 import { reachedDefaults, stagesOf } from './required-stages.ts'
 import { planRollout } from './stages.ts'
+import { operationOf } from './step-writes.ts'
 import type { WriteRequest } from '../writes/index.ts'
 import { describeAuthor } from './author.ts'
 import { forecastFor, type ShownForecast } from './trials/forecast.ts'
@@ -85,7 +86,8 @@ export async function submit (
     // A proposal can wait for the end of a freeze.
     const refusal = refusalOf(needsApproval ? { ...reach, freezes: [] } : reach, planned?.stages)
     if (refusal !== null) throw refusal
-    await assertNoLateValue(database, then)
+    // The content has each key of a recursive deletion.
+    await assertNoLateValue(database, content.changes.map((change) => operationOf(change, undefined)))
     if (planned === undefined || needsApproval) return planned
     // A retry must get the outcome of its first attempt, and not a conflict with it.
     const isRetry = prepared.idempotency !== undefined && [...database.proposals.active.values()].some((other) => (

@@ -104,16 +104,47 @@ class LateValues {
   async #checkCollection (tenant: TenantNode, name: string): Promise<void> {
     for await (const key of this.#candidates(tenant, name)) {
       if (this.#slices.isOver) await this.#slices.next()
-      const { temporary } = await this.#ownValue('after', tenant, name, key)
-      if (temporary === undefined || !await this.#getsLateValue(tenant, name, key)) continue
-      for (const reader of [tenant, ...this.#guards.holdersBelow(this.#database.catalog, tenant)]) {
-        const protection = this.#protectionOf(reader, name)
-        if (protection === undefined || !await this.#getsLateValue(reader, name, key)) continue
-        const temporaryValue = { tenant: tenant.name, collection: name, key }
-        const { stages } = protection
-        throw new Problem('STAGES_REQUIRED', { tenant: protection.tenant, stages, canStage: false, temporaryValue })
-      }
+      const holder = await this.#temporaryHolder(tenant, name, key)
+      if (holder === undefined) continue
+      const protection = await this.#bypassedProtection(tenant, name, key)
+      if (protection === undefined) continue
+      const temporaryValue = { tenant: holder.name, collection: name, key }
+      const { stages } = protection
+      throw new Problem('STAGES_REQUIRED', { tenant: protection.tenant, stages, canStage: false, temporaryValue })
     }
+  }
+
+  /** Finds a temporary value after the write: an own one, or an inherited one that a deletion uncovers. */
+  async #temporaryHolder (tenant: TenantNode, name: string, key: string): Promise<TenantNode | undefined> {
+    const isChanged = this.#byName.get(name)!.byTenant.get(tenant)?.byKey.has(key) === true
+    for (const source of this.#sourcesOf('after', isChanged ? this.#lineOf(tenant) : [tenant], name)) {
+      const { temporary, lasting } = await this.#ownValue('after', source, name, key)
+      if (temporary !== undefined) return source
+      if (lasting !== undefined) return undefined
+    }
+    return undefined
+  }
+
+  /** Returns the protection under which a tenant or a descendant gets a late value. */
+  async #bypassedProtection (tenant: TenantNode, name: string, key: string): Promise<Protection | undefined> {
+    const isNewlyShared = await this.#sharesReturningValue(tenant, name, key)
+    if (!isNewlyShared && !await this.#getsLateValue(tenant, name, key)) return undefined
+    for (const reader of [tenant, ...this.#guards.holdersBelow(this.#database.catalog, tenant)]) {
+      if (this.#slices.isOver) await this.#slices.next()
+      const protection = this.#protectionOf(reader, name)
+      if (protection === undefined) continue
+      // A search for overrides in all children would be too much work.
+      if ((isNewlyShared && reader.children.size > 0) || await this.#getsLateValue(reader, name, key)) return protection
+    }
+    return undefined
+  }
+
+  /** Returns true if the write starts to share a temporary value, after which another value returns. */
+  async #sharesReturningValue (tenant: TenantNode, name: string, key: string): Promise<boolean> {
+    const isShared = this.#byName.get(name)!.byTenant.get(tenant)?.shared === true
+    if (!isShared || tenant.collections.get(name)?.shared === true) return false
+    const { temporary, lasting } = await this.#ownValue('after', tenant, name, key)
+    return lasting !== undefined && lasting !== temporary
   }
 
   /** Yields the keys that can have a temporary value in a collection. Reads the shorter one of two lists. */
@@ -140,10 +171,8 @@ class LateValues {
 
   /** Returns true if a value arrives later that the stages do not try, and that would not come without the write. */
   async #getsLateValue (reader: TenantNode, name: string, key: string): Promise<boolean> {
-    const { catalog } = this.#database
-    const line = reader.path.flatMap((id) => catalog.tenantById(id) ?? []).reverse()
     // Readers can also do without inheritance.
-    for (const tenants of [line, [reader]]) {
+    for (const tenants of [this.#lineOf(reader), [reader]]) {
       const before = await this.#valuesOverTime('before', tenants, name, key)
       const [tried, ...later] = await this.#valuesOverTime('after', tenants, name, key)
       if (later.some((value) => value !== tried && !before.includes(value))) return true
@@ -158,15 +187,25 @@ class LateValues {
    */
   async #valuesOverTime (moment: Moment, line: TenantNode[], name: string, key: string): Promise<Array<string | null>> {
     const values: string[] = []
-    for (const tenant of line) {
-      const changed = moment === 'after' ? this.#byName.get(name)!.byTenant.get(tenant) : undefined
-      const shared = changed?.shared ?? tenant.collections.get(name)?.shared
-      if (!isSourceOf(this.#database.catalog, line[0]!, { tenant: tenant.id, ...shared && { shared } })) continue
+    for (const tenant of this.#sourcesOf(moment, line, name)) {
       const { temporary, lasting } = await this.#ownValue(moment, tenant, name, key)
       if (temporary !== undefined) values.push(temporary)
       if (lasting !== undefined) return [...values, lasting]
     }
     return [...values, null]
+  }
+
+  #lineOf (reader: TenantNode): TenantNode[] {
+    return reader.path.flatMap((id) => this.#database.catalog.tenantById(id) ?? []).reverse()
+  }
+
+  /** Returns those tenants of a line whose collection the first one reads. */
+  #sourcesOf (moment: Moment, line: TenantNode[], name: string): TenantNode[] {
+    return line.filter((tenant) => {
+      const changed = moment === 'after' ? this.#byName.get(name)!.byTenant.get(tenant) : undefined
+      const shared = changed?.shared ?? tenant.collections.get(name)?.shared
+      return isSourceOf(this.#database.catalog, line[0]!, { tenant: tenant.id, ...shared && { shared } })
+    })
   }
 
   async #ownValue (moment: Moment, tenant: TenantNode, name: string, key: string): Promise<OwnValue> {
@@ -194,7 +233,9 @@ function ownValueOf (value: StoredValue): OwnValue {
 function ownValueAfter (before: OwnValue, operation: Operation): OwnValue {
   if (operation.type === 'delete') return {}
   const text = operation.data?.toString() ?? 'null'
-  if (operation.keepsExpiry === true) return before.temporary === undefined ? { lasting: text } : { ...before, temporary: text }
+  if (operation.keepsExpiry === true) {
+    return before.temporary === undefined ? { lasting: text } : { ...before, temporary: text }
+  }
   if (!isTemporary(operation)) return { lasting: text }
   return { temporary: text, lasting: operation.keepPrevious === true ? before.lasting : undefined }
 }
