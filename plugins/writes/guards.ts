@@ -1,10 +1,10 @@
 /* The part of the receiving node in protections and freezes. The state machine enforces them. */
 import type { FastifyInstance } from 'fastify'
 import { parentOf } from '../../model/names.ts'
-import { refusalOf, type GuardedTenant } from '../../model/protection.ts'
+import { refusalOf } from '../../model/protection.ts'
 import type { Operation, WriteDraft } from '../../model/types.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
-import { asOfNow, Guards } from '../../storage/rows/guards.ts'
+import { Guards, isHeldByName } from '../../storage/rows/guards.ts'
 import type { Access } from '../auth/rights/caller.ts'
 import { assertApplied } from '../proposals/step-writes.ts'
 
@@ -34,8 +34,7 @@ export async function rebindGuards ({ database, raft }: FastifyInstance): Promis
   if (database.clusterVersion >= 5) return
   await raft.readBarrier()
   const { catalog, settings: { protections = [], freezes = [] } } = database
-  const isByName = (entry: GuardedTenant): boolean => asOfNow(catalog, entry).path.at(-1) !== entry.path.at(-1)
-  if (![...protections, ...freezes].some(isByName)) return
+  if (![...protections, ...freezes].some((entry) => isHeldByName(catalog, entry))) return
   assertApplied(await raft.propose({ kind: 'guard', tenant: '', change: { action: 'rebind' } }))
 }
 

@@ -2,8 +2,8 @@ import { hasRoom } from '../../model/fairness.ts'
 import { isWithin } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { guardLimits, type Freeze, type GuardedTenant } from '../../model/protection.ts'
-import type { GuardCommand, Settings } from '../../model/types.ts'
-import { asOfNow, freezesOf } from '../rows/guards.ts'
+import type { GuardCommand, Settings, WriteCommand } from '../../model/types.ts'
+import { asOfNow, freezesOf, isHeldByName } from '../rows/guards.ts'
 import type { AuditEvent } from './audit.ts'
 import type { Workspace } from './workspace.ts'
 
@@ -51,17 +51,27 @@ export function storeGuardNames (workspace: Workspace): void {
   updateLists(workspace, (entries) => entries.map((entry) => asOfNow(workspace.catalog, entry)))
 }
 
+/** A new tenant holds an entry only by its name. Before a deletion, the entry gets the ids of its ancestors. */
+export function storeGuardPaths (workspace: Workspace, { then, else: otherwise = [] }: WriteCommand): void {
+  const { catalog, guards, settings: { protections = [], freezes = [] }, clusterVersion } = workspace
+  if (clusterVersion < 5 || guards === null) return
+  if (![...then, ...otherwise].some(({ type }) => type === 'tenant-delete')) return
+  if ([...protections, ...freezes].some((entry) => isHeldByName(catalog, entry))) storeGuardNames(workspace)
+}
+
 /**
  * Gives the entries of a renamed tenant and its descendants their new names, under which they outlive a deletion. They
  * replace the entries that deleted tenants have left under these names.
  */
-export function renameGuards (workspace: Workspace, previous: string, name: string): void {
-  const isRenamed = ({ tenant }: GuardedTenant): boolean => isWithin(tenant, previous)
+export function renameGuards (workspace: Workspace, id: number, previous: string, name: string): void {
+  const nameOf = ({ tenant }: GuardedTenant): string => name + tenant.slice(previous.length)
+  // The entry of a deleted tenant stays if the renamed tenant only has the name of its ancestor.
+  const isRenamed = (entry: GuardedTenant): boolean => isWithin(entry.tenant, previous) &&
+    (entry.path.includes(id) || workspace.catalog.tenantByName(nameOf(entry)) !== null)
   const { protections = [], freezes = [] } = workspace.settings
   if (!protections.some(isRenamed) && !freezes.some(isRenamed)) return
   updateLists(workspace, (entries) => {
-    const renamed = entries.filter(isRenamed).map((entry) => (
-      { ...entry, tenant: name + entry.tenant.slice(previous.length) }))
+    const renamed = entries.filter(isRenamed).map((entry) => ({ ...entry, tenant: nameOf(entry) }))
     const names = new Set(renamed.map(({ tenant }) => tenant))
     return [...entries.filter((entry) => !isRenamed(entry) && !names.has(entry.tenant)), ...renamed]
   })

@@ -274,7 +274,7 @@ export class Writer {
     this.#append({ type: operation.type, data, ...notesOf(operation) }, tenant, null, false)
     this.#recordInverses(before)
     this.written.at(-1)!.id = tenant.id
-    if (this.#workspace.clusterVersion >= 5) renameGuards(this.#workspace, previous, name)
+    if (this.#workspace.clusterVersion >= 5) renameGuards(this.#workspace, tenant.id, previous, name)
   }
 
   /** A rename also changes the names of all descendants. No name may exceed the length limit. */

@@ -16,6 +16,12 @@ export function asOfNow<Entry extends GuardedTenant> (catalog: Catalog, entry: E
   return holder === null ? entry : { ...entry, tenant: holder.name, path: holder.path }
 }
 
+/** Returns true if an entry has passed to a new tenant, whose id it does not know yet. */
+export function isHeldByName (catalog: Catalog, entry: GuardedTenant): boolean {
+  const holder = holderOf(catalog, entry)
+  return holder !== null && holder.id !== entry.path.at(-1)
+}
+
 /** Before cluster version 5, the freeze of a deleted tenant ends at the next change of the lists. */
 export function freezesOf (catalog: Catalog, { freezes = [] }: Lists, clusterVersion: number): Freeze[] {
   return clusterVersion >= 5 ? freezes : freezes.filter((entry) => holderOf(catalog, entry) !== null)

@@ -44,7 +44,7 @@ const freeze = (tenant: string, caller = bob) => node.put(`${pathOf(tenant)}/fre
 const unfreeze = (tenant: string, caller = bob) => node.delete(`${pathOf(tenant)}/freeze`, caller)
 
 t.test('lets a write pass that changes no protected value', async (t) => {
-  const { top, prod, web } = await company()
+  const { top, prod } = await company()
   await team.write(put('B', 1, top), put('B', 2, prod), put('C', 1, top), { ...put('C', 2, prod), ttlSeconds: 600 })
   await protect(prod)
   t.equal(await codeOf([put('B', 3, top)]), 'written', 'hidden by an override')
@@ -138,7 +138,25 @@ t.test('moves the protection of a deleted tenant when its parent is renamed', as
   matches(t, (await send([put('A', 2, top)])).body, { code: 'STAGES_REQUIRED', tenant: `${top}/live/web` })
 })
 
-t.test('lists the freeze of a deleted tenant until somebody ends it', async (t) => {
+t.test('keeps the protection of a deleted tenant when another tenant with the name of its parent is renamed', async (t) => {
+  const { top, prod, web } = await company()
+  const emergency = { ...admin, 'changewell-emergency': 'test' }
+  const deleteTenant = async (tenant: string) => (await node.delete(`${pathOf(tenant)}?recursive=true`, emergency)).body.revision
+  const undo = async (revision: number) => t.equal((await node.post(`/changes/${revision}/undo`, {}, admin)).status, 200)
+  await protect(web)
+  const ofParent = await deleteTenant(prod)
+  await team.write({ type: 'tenant-create', tenant: prod })
+  t.equal((await node.put(pathOf(prod), { name: `${top}/mistake` }, admin)).status, 200)
+  await undo(ofParent)
+  matches(t, (await send([put('A', 2, top)])).body, { code: 'STAGES_REQUIRED', tenant: web })
+  // The restored parent has a new id.
+  const ofChild = await deleteTenant(web)
+  t.equal((await node.put(pathOf(prod), { name: `${top}/live` }, admin)).status, 200)
+  await undo(ofChild)
+  matches(t, (await send([put('A', 2, top)])).body, { code: 'STAGES_REQUIRED', tenant: `${top}/live/web` })
+})
+
+t.test('lists the freeze of a deleted tenant until it is ended', async (t) => {
   const { web } = await company()
   const frozen = async () => (await node.get('/protections', admin)).body.freezes.some(({ tenant }: any) => tenant === web)
   await freeze(web)
@@ -206,9 +224,36 @@ t.test('refuses a stage that gives the values to more instances before those of 
   for (const own of ['canary:10m,25%:10m,eu:0s', 'canary:1h,1%:0s,20%:10m,100%:0s']) t.equal(await codeFor(own), 'written', own)
 })
 
+t.test('refuses at the start a revert that deletes a collection whose key a temporary value hides', async (t) => {
+  const { top, prod, web } = await company()
+  const collection = 'extra'
+  const create = (tenant: string) => ({ type: 'collection-create', tenant, collection })
+  const revision = await team.write(create(web), { ...put('A', 5, web), collection, ttlSeconds: 600 })
+  await team.write(create(top), { ...sharing(top, true), collection }, { ...put('A', 1, top), collection })
+  await protect(prod)
+  const { body } = await node.post(`${pathOf(top)}/revert`, { revision, rollout: true, dryRun: true }, admin)
+  matches(t, body, { code: 'STAGES_REQUIRED', temporaryValue: { tenant: web, collection, key: 'A' } })
+})
+
+t.test('refuses a rollout that uncovers or shares a temporary value, after which an untried one returns', async (t) => {
+  const { top, prod } = await company()
+  const temporary = { ...put('A', 5, top), ttlSeconds: 600, keepPrevious: true }
+  const holderFor = async (change: object) => (
+    await send([change], { rollout: true, dryRun: true })).body.temporaryValue?.tenant
+  await team.write(put('A', 5, prod), temporary)
+  await protect(prod)
+  t.equal(await holderFor(remove('A', prod)), top)
+  t.equal(await holderFor(put('A', 6, prod)), undefined)
+  const other = await company()
+  await team.write(sharing(other.top, false), { ...temporary, tenant: other.top })
+  await protect(other.top)
+  t.equal(await holderFor(sharing(other.top, true)), other.top)
+})
+
 t.test('refuses a rollout of a value that would arrive when a temporary one ends', async (t) => {
   const { top, prod, web } = await company()
-  const temporary = (key: string, data: number, tenant: string, more = {}) => ({ ...put(key, data, tenant), ttlSeconds: 600, ...more })
+  const temporary = (key: string, data: number, tenant: string, more = {}) => (
+    { ...put(key, data, tenant), ttlSeconds: 600, ...more })
   await team.write(temporary('A', 5, web), put('B', 1, prod), put('KEPT', 1, web), temporary('KEPT', 2, web, { keepPrevious: true }))
   await protect(prod)
   const hiddenBy = async (...changes: object[]) => {

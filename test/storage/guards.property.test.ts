@@ -120,11 +120,16 @@ function otherName (name: string): string {
   return name === 'x' ? 'a' : name.slice(0, -1) + (name.endsWith('x') ? 'b' : 'x')
 }
 
+const kinds = ['protect', 'freeze'] as const
+
 test('keeps protections and freezes under the last names of their tenants', async (t) => {
   await holds(t, fc.asyncProperty(namingSteps, async (list) => {
     const machine = await startMachine(5)
     const model = { protect: new Set<string>(), freeze: new Set<string>() }
+    /** By the kind and the name of an entry: the ids of its last tenant and of the ancestors of that tenant. */
+    const paths = new Map<string, number[]>()
     for (const { action, tenant, then } of list) {
+      const id = machine.database.catalog.tenantByName(tenant)?.id ?? 0
       const rename: Operation = { type: 'tenant-rename', tenant, name: otherName(tenant) }
       if (action === 'create') await machine.write([{ type: 'tenant-create', tenant }], true)
       else if (action === 'delete') await machine.write([{ type: 'tenant-delete', tenant, recursive: true }], true)
@@ -133,14 +138,27 @@ test('keeps protections and freezes under the last names of their tenants', asyn
         const guarded = model[action.endsWith('freeze') ? 'freeze' : 'protect']
         if (await machine.guard(action, tenant) === undefined) guarded[action.startsWith('un') ? 'delete' : 'add'](tenant)
       } else if (await machine.write([rename], true) === undefined) {
-        const renamed = (name: string) => isWithin(name, tenant) ? rename.name + name.slice(tenant.length) : name
-        for (const kind of ['protect', 'freeze'] as const) model[kind] = new Set([...model[kind]].map(renamed))
+        for (const kind of kinds) {
+          for (const name of [...model[kind]].filter((each) => paths.get(kind + each)!.includes(id))) {
+            const renamed = rename.name + name.slice(tenant.length)
+            model[kind].delete(name)
+            model[kind].add(renamed)
+            paths.set(kind + renamed, paths.get(kind + name)!)
+          }
+        }
       }
       await machine.interrupt(then)
+      for (const kind of kinds) {
+        for (const name of model[kind]) {
+          const holder = machine.database.catalog.tenantByName(name)
+          if (holder !== null) paths.set(kind + name, holder.path)
+        }
+      }
       for (const name of names.filter((each) => machine.database.catalog.tenantByName(each) !== null)) {
         const isUnder = (guarded: Set<string>) => [...guarded].some((top) => isWithin(name, top) || isWithin(top, name))
         const hasHolder = (top: string) => machine.database.catalog.tenantByName(top) !== null
-        const [frozen, protect] = [model.freeze, model.protect].map((all) => isUnder(new Set([...all].filter(hasHolder))))
+        const [frozen, protect] = [model.freeze, model.protect].map((all) => (
+          isUnder(new Set([...all].filter(hasHolder)))))
         const reach = await machine.database.reachOf({ then: [{ type: 'tenant-delete', tenant: name, recursive: true }] })
         assert.deepEqual([reach.freezes.length > 0, reach.protections.length > 0], [frozen, protect], name)
       }
