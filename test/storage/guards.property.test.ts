@@ -37,7 +37,8 @@ class Model {
     const effective = (values: typeof after, at: number) => (
       values.slice(0, at + 1).findLast((each) => each !== undefined))
     const hasOtherOwnValue = (at: number) => version >= 5 && this.values[at] !== after[at]
-    const changed = [0, 1, 2].filter((at) => hasOtherOwnValue(at) || effective(this.values, at) !== effective(after, at))
+    const changed = [0, 1, 2].filter((at) => (
+      hasOtherOwnValue(at) || effective(this.values, at) !== effective(after, at)))
     const reaches = (guards: Set<number>) => !isRepair && [...guards].some((top) => changed.some((at) => at >= top))
     if (reaches(this.freeze)) return 'TENANT_FROZEN'
     if (reaches(this.protect)) return 'STAGES_REQUIRED'
@@ -159,7 +160,8 @@ test('keeps protections and freezes under the last names of their tenants', asyn
         const hasHolder = (top: string) => machine.database.catalog.tenantByName(top) !== null
         const [frozen, protect] = [model.freeze, model.protect].map((all) => (
           isUnder(new Set([...all].filter(hasHolder)))))
-        const reach = await machine.database.reachOf({ then: [{ type: 'tenant-delete', tenant: name, recursive: true }] })
+        const deletion: Operation = { type: 'tenant-delete', tenant: name, recursive: true }
+        const reach = await machine.database.reachOf({ then: [deletion] })
         assert.deepEqual([reach.freezes.length > 0, reach.protections.length > 0], [frozen, protect], name)
       }
     }
