@@ -10,7 +10,7 @@ import { advanceClocks } from '../rows/meta.ts'
 import { decodeRequest, encodeRequest, isTemporaryRejection, type StoredRequest } from '../rows/outcomes.ts'
 import type { Cluster } from './cluster.ts'
 import { executeExpiry, neededKeys } from './expiry.ts'
-import { storeGuardPaths } from './guard-change.ts'
+import { keepGuardsOfDeleted, returnGuardsToRestored } from './guard-names.ts'
 import { passMarksOn, replaceMark } from './marks.ts'
 import { abortOverlapping, executeStep } from './proposal-step.ts'
 import { forget, trim, trimTenants } from './retention.ts'
@@ -139,10 +139,11 @@ function executeWithIdempotencyKey (workspace: Workspace, command: WriteCommand)
 function outcomeOfWrite (workspace: Workspace, command: WriteCommand): Outcome {
   const { step, repair, mark } = command
   return toOutcome(workspace, () => {
-    storeGuardPaths(workspace, command)
+    keepGuardsOfDeleted(workspace, command.then)
     if (mark !== undefined) replaceMark(workspace, command, mark)
     const result = step === undefined ? executeWrite(workspace, command) : executeStep(workspace, command, step)
     passMarksOn(workspace, command, result.branch)
+    returnGuardsToRestored(workspace, command[result.branch] ?? [])
     if (repair === undefined || result.branch === 'else') return result
     const { revision } = workspace.position
     abortOverlapping(workspace, command)

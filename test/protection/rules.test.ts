@@ -129,6 +129,22 @@ t.test('gives a renamed and deleted tenant its protection and its freeze back', 
   matches(t, (await send([put('A', 2, `${live}/web`)])).body, { code: 'STAGES_REQUIRED', tenant: `${live}/web` })
 })
 
+t.test('returns a protection to its restored tenant after another one has taken it along', async (t) => {
+  const [{ web }, other] = [await company(), await company()]
+  const emergency = { ...admin, 'changewell-emergency': 'test' }
+  await protect(web)
+  await freeze(web)
+  const { revision } = (await node.delete(`${pathOf(web)}?recursive=true`, emergency)).body
+  await team.write({ type: 'tenant-create', tenant: web })
+  await freeze(other.web)
+  await node.delete(`${pathOf(other.web)}?recursive=true`, emergency)
+  await node.put(pathOf(web), { name: `${web}-new` }, emergency)
+  t.equal((await node.post(`/changes/${revision}/undo`, {}, admin)).status, 200)
+  const { protections, freezes } = (await node.get('/protections', admin)).body
+  const guarded = [...protections, ...freezes].map(({ tenant }) => tenant).filter((tenant) => tenant.startsWith(web))
+  t.strictSame(guarded, [web, web])
+})
+
 t.test('moves the protection of a deleted tenant when its parent is renamed', async (t) => {
   const { top, prod, web } = await company()
   await protect(web)

@@ -111,7 +111,7 @@ for (const version of [4, 5]) {
 const names = ['a', 'x', 'a/b', 'a/x', 'x/b', 'x/x']
 
 const namingSteps = fc.array(fc.record({
-  action: fc.constantFrom('create', 'create', 'rename', 'rename', 'failed rename', 'delete', 'protect', 'unprotect', 'freeze', 'unfreeze'),
+  action: fc.constantFrom('create', 'create', 'rename', 'rename', 'failed rename', 'delete', 'delete', 'restore', 'restore', 'protect', 'unprotect', 'freeze', 'unfreeze'),
   tenant: fc.constantFrom(...names),
   then: interruption,
 }), { maxLength: 40, size: 'max' })
@@ -121,45 +121,79 @@ function otherName (name: string): string {
   return name === 'x' ? 'a' : name.slice(0, -1) + (name.endsWith('x') ? 'b' : 'x')
 }
 
-const kinds = ['protect', 'freeze'] as const
+interface Tenant { name: string, path: number[] }
+
+/** By the name of each entry: the ids of the tenant to which it returns, and of the ancestors of that tenant. */
+class Names {
+  readonly protect = new Map<string, number[]>()
+  readonly freeze = new Map<string, number[]>()
+
+  /** @param subtree the renamed tenant, and then its descendants */
+  rename (subtree: Tenant[], name: string): void {
+    const { name: previous, path: ids } = subtree[0]!
+    for (const entries of [this.protect, this.freeze]) {
+      for (const [tenant, path] of [...entries].filter(([each]) => isWithin(each, previous))) {
+        if (!path.includes(ids.at(-1)!) && !subtree.some((each) => each.name === tenant)) continue
+        entries.delete(tenant)
+        entries.set(name + tenant.slice(previous.length), path)
+      }
+    }
+  }
+
+  delete (subtree: Tenant[]): void {
+    for (const entries of [this.protect, this.freeze]) {
+      for (const { name, path } of subtree) if (entries.has(name)) entries.set(name, path)
+    }
+  }
+
+  restore (id: number, restored: Tenant): void {
+    const newId = restored.path.at(-1)!
+    for (const entries of [this.protect, this.freeze]) {
+      for (const [tenant, path] of entries) entries.set(tenant, path.map((each) => each === id ? newId : each))
+      const own = [...entries].find(([, path]) => path.at(-1) === newId)
+      if (own === undefined) continue
+      entries.delete(own[0])
+      entries.set(restored.name, restored.path)
+    }
+  }
+}
 
 test('keeps protections and freezes under the last names of their tenants', async (t) => {
   await holds(t, fc.asyncProperty(namingSteps, async (list) => {
     const machine = await startMachine(5)
-    const model = { protect: new Set<string>(), freeze: new Set<string>() }
-    /** By the kind and the name of an entry: the ids of its last tenant and of the ancestors of that tenant. */
-    const paths = new Map<string, number[]>()
+    const model = new Names()
+    /** The ids of the deleted tenants, by their last name. */
+    const deleted = new Map<string, number>()
     for (const { action, tenant, then } of list) {
-      const id = machine.database.catalog.tenantByName(tenant)?.id ?? 0
+      const { catalog } = machine.database
+      const node = catalog.tenantByName(tenant)
+      const subtree = node === null ? [] : catalog.unsortedTenants(node).map(({ name, path }) => ({ name, path }))
       const rename: Operation = { type: 'tenant-rename', tenant, name: otherName(tenant) }
-      if (action === 'create') await machine.write([{ type: 'tenant-create', tenant }], true)
-      else if (action === 'delete') await machine.write([{ type: 'tenant-delete', tenant, recursive: true }], true)
-      else if (action === 'failed rename') await machine.write([rename, { type: 'tenant-delete', tenant: 'none' }], true)
-      else if (action !== 'rename') {
-        const guarded = model[action.endsWith('freeze') ? 'freeze' : 'protect']
-        if (await machine.guard(action, tenant) === undefined) guarded[action.startsWith('un') ? 'delete' : 'add'](tenant)
-      } else if (await machine.write([rename], true) === undefined) {
-        for (const kind of kinds) {
-          for (const name of [...model[kind]].filter((each) => paths.get(kind + each)!.includes(id))) {
-            const renamed = rename.name + name.slice(tenant.length)
-            model[kind].delete(name)
-            model[kind].add(renamed)
-            paths.set(kind + renamed, paths.get(kind + name)!)
-          }
+      const succeeds = async (...operations: Operation[]) => await machine.write(operations, true) === undefined
+      if (action === 'create') await succeeds({ type: 'tenant-create', tenant })
+      else if (action === 'failed rename') await succeeds(rename, { type: 'tenant-delete', tenant: 'none' })
+      else if (action === 'rename') {
+        if (await succeeds(rename)) model.rename(subtree, rename.name!)
+      } else if (action === 'delete') {
+        await succeeds({ type: 'tenant-delete', tenant, recursive: true })
+        for (const { name, path } of subtree) deleted.set(name, path.at(-1)!)
+        model.delete(subtree)
+      } else if (action === 'restore') {
+        const continues = [{ tenant: deleted.get(tenant) ?? 0, collection: 0 }]
+        if (await succeeds({ type: 'tenant-create', tenant, continues })) {
+          model.restore(continues[0]!.tenant, machine.database.catalog.tenantByName(tenant)!)
         }
+      } else if (await machine.guard(action, tenant) === undefined) {
+        const entries = model[action.endsWith('freeze') ? 'freeze' : 'protect']
+        if (action.startsWith('un')) entries.delete(tenant)
+        else if (action === 'protect' || !entries.has(tenant)) entries.set(tenant, node!.path)
       }
       await machine.interrupt(then)
-      for (const kind of kinds) {
-        for (const name of model[kind]) {
-          const holder = machine.database.catalog.tenantByName(name)
-          if (holder !== null) paths.set(kind + name, holder.path)
-        }
-      }
       for (const name of names.filter((each) => machine.database.catalog.tenantByName(each) !== null)) {
         const isUnder = (guarded: Set<string>) => [...guarded].some((top) => isWithin(name, top) || isWithin(top, name))
         const hasHolder = (top: string) => machine.database.catalog.tenantByName(top) !== null
         const [frozen, protect] = [model.freeze, model.protect].map((all) => (
-          isUnder(new Set([...all].filter(hasHolder)))))
+          isUnder(new Set([...all.keys()].filter(hasHolder)))))
         const deletion: Operation = { type: 'tenant-delete', tenant: name, recursive: true }
         const reach = await machine.database.reachOf({ then: [deletion] })
         assert.deepEqual([reach.freezes.length > 0, reach.protections.length > 0], [frozen, protect], name)
@@ -167,7 +201,7 @@ test('keeps protections and freezes under the last names of their tenants', asyn
     }
     const { protections = [], freezes = [] } = machine.database.settings
     const listed = [protections, freezes].map((entries) => entries.map(({ tenant }) => tenant).sort())
-    assert.deepEqual(listed, [[...model.protect].sort(), [...model.freeze].sort()])
+    assert.deepEqual(listed, [[...model.protect.keys()].sort(), [...model.freeze.keys()].sort()])
     await machine.assertFollowerAgrees()
   }), { numRuns: 60 })
 })
