@@ -162,7 +162,7 @@ t.test('undoes a bad last write in a protected and frozen tenant', async (t) => 
   t.equal((await node.get(`${pathOf(fleet.tenant)}/collections/env/keys/MODE`)).body.data, 'old')
 })
 
-/** Stores a default for `dev` and the frozen `prod`. The instance in `dev` rejects it. */
+/** Stores a default for `dev` and the frozen `prod`, which have one protection. The instance in `dev` rejects it. */
 async function rejectInDev (t: Test, seconds: number) {
   const fleet = await Fleet.create(t, node, ['dev', 'prod'])
   const [[dev], [prod]] = [await fleet.add(1, 'dev'), await fleet.add(1, 'prod')]
@@ -173,6 +173,7 @@ async function rejectInDev (t: Test, seconds: number) {
   await report({ revision: node.app.database.revision })
   const id = await fleet.start(undefined, [{ ring: '5%', seconds }])
   const { revision } = (await node.post(`/rollouts/${id}/finish`, {})).body
+  await protect(fleet.tenant, long)
   await node.put(`${pathOf(`${fleet.tenant}/prod`)}/freeze`, { reason: 'r' })
   await waitFor(() => dev!.revision >= revision && prod!.revision >= revision, 'the last write')
   dev!.kill()
@@ -184,7 +185,7 @@ async function rejectInDev (t: Test, seconds: number) {
 t.test('keeps a last write in a frozen tenant if only a consumer elsewhere rejects it', async (t) => {
   const { fleet, id, revision, report, mode } = await rejectInDev(t, 0)
   await report({ revision })
-  t.match((await fleet.event(id, 'unconfirmed')).reason, /^not undone, because no protected or frozen tenant has failed: .*invented/)
+  t.match((await fleet.event(id, 'unconfirmed')).reason, /^not undone, because this failure is outside the protection or the freeze: .*invented/)
   t.equal(fleet.record(id).rollout!.outcome!.result, 'bad')
   t.equal(await mode(), 'new')
 })

@@ -1,4 +1,4 @@
-/* Counts the function calls of a write, which do not depend on the computer. `npm run bench -- guards` has the times. */
+/* Counts the function calls of a write. `npm run bench -- guards` measures the times. */
 import { Session } from 'node:inspector/promises'
 import t from 'tap'
 import type { Command, Operation } from '../../model/types.ts'

@@ -116,7 +116,7 @@ export async function followRollout (
   }
   stderr.write(`Waiting for the end of rollout ${id}. It continues if you stop this command.\n`)
   if (bake !== undefined) stderr.write('The stages watch the consumers, so --bake has no effect.\n')
-  if (options.revertOnFailure) stderr.write('A rollout that fails takes its values back, also without --revert-on-failure.\n')
+  if (options.revertOnFailure) stderr.write('The cluster decides whether to take a failed rollout back, so --revert-on-failure has no effect.\n')
   const rollout = await waitForRollout({ url: options.url, id })
   const written = { previous: rollout.previous!, revision: rollout.revision! }
   onApplied?.(written)

@@ -10,6 +10,7 @@ import { SignedOutError } from '../api/session.ts'
 import { printWarning } from '../terminal/print-warning.ts'
 import { consumersText, currentStage, eventText } from '../terminal/rollout-text.ts'
 import { durationText } from '../terminal/time.ts'
+import { undoHint } from './listed-changes.ts'
 
 export const rolloutExitCodes = { notApplied: 4, unknown: 5 }
 
@@ -90,7 +91,8 @@ function reportWatch (rollout: RolloutDetails): RolloutDetails {
   const { id, revision, isWatched, verdict } = rollout
   const summary = escapeLine(verdict?.summary ?? '')
   if (verdict?.result === 'bad') {
-    throw new ExplainedError(`the last write of rollout ${id} is bad, and remains as revision ${revision}: ${summary}`, rolloutExitCodes.notApplied)
+    const text = `the last write of rollout ${id} is bad, and remains as revision ${revision}: ${summary}`
+    throw new ExplainedError(`${text}\n${undoHint(revision!)}`, rolloutExitCodes.notApplied)
   }
   if (isWatched) printWarning('the cluster still watches the last write, and undoes it if it is bad.')
   if (verdict?.result === 'unknown') printWarning(`the last write is applied, but not confirmed: ${summary}.`)

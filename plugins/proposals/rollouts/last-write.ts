@@ -33,8 +33,8 @@ export class LastWriteWatch {
   #lookAt = 0
   /** The time since all consumers have confirmed the write, as of the last look. */
   #watched: { ms: number, at: number } | null = null
-  /** What the undo would reach, as of one state of the protections and freezes. */
-  #undoReach: { guards: Guards, reach: GuardReach } | undefined
+  /** The ids of the guarded tenants that the undo would change, as of one state of the guards. */
+  #reached: { guards: Guards, holders: Set<number> } | undefined
 
   constructor (context: RolloutContext, term: number) {
     this.#context = context
@@ -73,7 +73,7 @@ export class LastWriteWatch {
       return
     }
     if (overall.result === 'bad') {
-      return await this.#leave(record, 'bad', `not undone, because no protected or frozen tenant has failed: ${reasonOf(overall, record)}`)
+      return await this.#leave(record, 'bad', `not undone, because this failure is outside the protection or the freeze: ${reasonOf(overall, record)}`)
     }
     if (verdict.result === 'unknown') return await this.#leave(record, 'unknown', verdict.summary)
     await this.#end(record, { result: 'good', summary: verdict.summary })
@@ -81,16 +81,19 @@ export class LastWriteWatch {
 
   /**
    * An undo passes protections and freezes, and any reader can invent a failure. Returns the verdict of only the
-   * consumers inside the protections and freezes that the undo would reach, or null if it would reach none.
+   * consumers inside the freezes that the undo would reach, or else inside the protections. Returns null without both.
    */
   async #judgeGuarded (record: ProposalRecord, query: VerdictQuery): Promise<Verdict | null> {
     const { database, judge } = this.#context
     const guards = Guards.of(database.settings)
     if (guards === null) return null
-    if (this.#undoReach?.guards !== guards) this.#undoReach = { guards, reach: await this.#reachOfUndo(record) }
-    const { protections, freezes } = this.#undoReach.reach
-    const holders = new Set([...protections, ...freezes].map(({ path }) => path.at(-1)!))
-    if (holders.size === 0) return null
+    if (this.#reached?.guards !== guards) {
+      const { protections, freezes } = await this.#reachOfUndo(record)
+      const entries = freezes.length > 0 ? freezes : protections
+      if (entries.length === 0) return null
+      this.#reached = { guards, holders: new Set(entries.map(({ path }) => path.at(-1)!)) }
+    }
+    const { holders } = this.#reached
     const includes = (id: number): boolean => query.includes!(id) && guards.isUnder(database.catalog, id, holders)
     return await judge(ownerOfProposal(record), { ...query, includes })
   }
