@@ -19,6 +19,8 @@ export const plannedChange = {
   keepPrevious: Type.Optional(Type.Boolean({ description: 'Only in a revert or an undo: the permanent value of the key returns after the TTL.' })),
   lease: Type.Optional(Type.String({ description: 'Only in an undo: the lease of the restored value.' })),
   data: Type.Optional(data),
+  inheritedFrom: Type.Optional(Type.String({ description: 'Name of the tenant that shares the value in `inherited`.' })),
+  inherited: Type.Optional(Type.Any({ description: 'The sealed value that a new key overrides.' })),
 }
 
 export const skippedChecks = Type.Optional(Type.Array(Type.String(), {

@@ -7,6 +7,7 @@ import { validateMessage } from '../../model/names.ts'
 import { Problem, type ProblemCode } from '../../model/problem.ts'
 import type { Operation } from '../../model/types.ts'
 import type { PlannedOperation } from '../../storage/plan/planned-changes.ts'
+import { addSealedDefaults } from '../../storage/plan/sealed-defaults.ts'
 import { checkFault } from '../http/checks.ts'
 import { isSubmission, submit, type Submission, type Submitted } from '../proposals/submit.ts'
 import type { WriteRequest } from './index.ts'
@@ -63,6 +64,7 @@ export async function runPlan (
     isPlanned = false
     await app.raft.readBarrier()
     const plan = await readPlan()
+    await addSealedDefaults(app.database, plan.changes)
     const { id, changes } = await render(plan)
     const { revision } = plan
     if (isOutdated(body.plan, id, plan)) throw new Problem('PLAN_OUTDATED', { revision })

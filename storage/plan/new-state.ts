@@ -40,7 +40,8 @@ export async function findNewState (
   if (write.isUndo) return { type: 'redo' }
   const search = new Search(database, write, undo)
   try {
-    return await search.inValues() ?? await search.inEnds() ?? await search.inSharing() ?? await search.inPlaces(findConsumed)
+    return await search.inValues() ?? await search.inEnds() ??
+      await search.inSharing() ?? await search.inPlaces(findConsumed)
   } catch (error) {
     if (error instanceof UnknownError) return { type: 'unknown' }
     throw error

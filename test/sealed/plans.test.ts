@@ -88,6 +88,24 @@ for (const [name, args] of [...Object.entries(plans), ['apply', markdown] as con
   })
 }
 
+t.test('hides a restored override of a default that has since been sealed', async (t) => {
+  const place = { tenant: 'acme/staging', collection: 'shared', key: 'SALT' }
+  const top = { ...place, tenant: 'acme' }
+  const before = await write(
+    { type: 'collection-create', tenant: 'acme', collection: 'shared' },
+    { type: 'collection-update', tenant: 'acme', collection: 'shared', shared: true },
+    { type: 'collection-create', tenant: place.tenant, collection: 'shared' },
+    { ...place, data: secret }
+  )
+  const deletion = await write({ type: 'delete', ...place })
+  await write({ ...top, data: JSON.parse(await seal(`"${secret}"`, top, [recipient])) })
+  for (const args of [['undo', String(deletion)], ['revert', place.tenant, '--at', String(before)]]) {
+    const { stdout, stderr } = await run(t, [...args, '--dry-run'], settings)
+    t.match(stdout, /overrides acme.*sealed for web → "<hidden>"/s, args[0]!)
+    t.notMatch(stdout + stderr, new RegExp(secret), args[0]!)
+  }
+})
+
 t.test('hides secrets and forges no line in the warning of an undo, and in the message for a chat', async (t) => {
   await node.put('/tenants/acme%2Fproduction/collections/env/schemas/PEPPER', { schema: { type: 'object' } }, admin)
   const watch = start(t, ['watch', 'acme/production', '--writes'], settings)

@@ -52,6 +52,7 @@ function describe (change: ListedChange, layout?: Layout): string {
 
 /** Puts an inherited value that applies again on lines of its own, because programs read the name of the key. */
 export function describeUndoChange (planned: ListedChange): string {
+  if (planned.type !== 'delete') return describeChange(planned)
   const { inheritedFrom, ...change } = shownInPlan(planned)
   if (inheritedFrom === undefined) return describe(change)
   const { before, inherited } = change

@@ -69,7 +69,7 @@ export const undone = Type.Object({
   changes: Type.Array(Type.Object({
     ...plannedChange,
     name: Type.Optional(Type.String({ description: 'Only for `tenant-rename`: the name that the tenant gets.' })),
-    inheritedFrom: Type.Optional(Type.String({ description: 'Only for `delete`: the tenant whose value of the key applies again.' })),
+    inheritedFrom: Type.Optional(Type.String({ description: 'The tenant whose value of the key applies again after a `delete`, or whose sealed value a new key overrides.' })),
     inherited: Type.Optional(Type.Any({ description: 'The value of `inheritedFrom`. Absent if the response would have more than 32 MiB of values.' })),
   }), { description: 'The changes of the undo, in order.' }),
 }, {
