@@ -21,7 +21,8 @@ interface Shape {
   isRollout?: true
 }
 
-const repeat = <Item>(count: number, itemOf: (at: number) => Item): Item[] => Array.from({ length: count }, (_, at) => itemOf(at))
+const repeat = <Item>(count: number, itemOf: (at: number) => Item): Item[] => (
+  Array.from({ length: count }, (_, at) => itemOf(at)))
 const createTenant = (tenant: string, more = {}): object => ({ type: 'tenant-create', tenant, ...more })
 const createCollection = (tenant: string, collection = 'env'): object => ({ type: 'collection-create', tenant, collection })
 const share = (collection: string, shared = true): object => ({ type: 'collection-update', tenant: 'a', collection, shared })
@@ -68,6 +69,7 @@ const shapes: Record<string, (size: number) => Shape> = {
 
 const stages = [{ ring: '5%', seconds: 600 }]
 const rounds = 5
+const changesMax = 10_000
 
 /** Measures what the check of protections adds to a write, at a usual size and at ten times that. */
 export function guards (options: SuiteOptions): Promise<void> {
@@ -88,7 +90,8 @@ export function guards (options: SuiteOptions): Promise<void> {
       title: 'Cost of protections and freezes',
       introduction: [
         'Measured with `npm run bench -- guards`. Each cell has the CPU time of a node for the dry run of one import, in ' +
-        `milliseconds: without protections, and with them. Each number is the median of ${rounds} runs. A freeze takes the same check.`,
+        `milliseconds: without protections, and with them. Each number is the median of ${rounds} runs. ` +
+        'The runs without protections come first, so they include the warm-up. A freeze takes the same check.',
         renderTable([['import', ...sizes.map((size) => `N = ${shown(size)}`)], ...rows]),
       ],
       machine: await describeMachine(folder),
@@ -102,7 +105,9 @@ async function measure (node: NodeProcess, shape: Shape): Promise<{ plain: numbe
   await sendRequest(node, 'POST', '/imports', { changes: [createTenant('a'), createCollection('a'), share('env')] })
   // A put can override only in a tenant that already exists.
   for (const part of [setup.filter((change) => !('key' in change)), setup.filter((change) => 'key' in change)]) {
-    if (part.length > 0) await sendRequest(node, 'POST', '/imports', { changes: part })
+    for (let at = 0; at < part.length; at += changesMax) {
+      await sendRequest(node, 'POST', '/imports', { changes: part.slice(at, at + changesMax) })
+    }
   }
   async function cpuMsOf (submission: object): Promise<number> {
     const times: number[] = []
