@@ -15,7 +15,7 @@ export async function readMarks (view: Pick<View, 'scanChunks'>): Promise<Marks>
 }
 
 /**
- * Returns no mark of an earlier tenant with the name. While the name is free, an empty content tells that there was one.
+ * Returns no mark of an earlier tenant with the name. While the name is free, such a mark has an empty content.
  * A write between the two reads gives an outdated version, which the next write of the caller detects.
  */
 export async function readMark (
