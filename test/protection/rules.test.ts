@@ -178,6 +178,7 @@ t.test('lists the freeze of a deleted tenant until it is ended', async (t) => {
   await freeze(web)
   await node.delete(`${pathOf(web)}?recursive=true`, { ...admin, 'changewell-emergency': 'test' })
   t.equal(await frozen(), true)
+  t.match((await run(t, ['protect', web], environment)).stdout, /\tfrozen\t.*Incident 212 \(the tenant is deleted\)\n/)
   t.strictSame((await unfreeze(web)).body, { wasFrozen: true, remaining: [] })
   t.equal(await frozen(), false)
   t.equal((await unfreeze(web)).body.code, 'TENANT_NOT_FOUND')

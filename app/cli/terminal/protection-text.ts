@@ -7,9 +7,10 @@ import { printRows } from './print-rows.ts'
 import { timeText } from './time.ts'
 
 export function printProtections ({ protections, freezes }: ProtectionList): void {
+  const noteOf = ({ isDeleted }: { isDeleted?: boolean }): string => isDeleted === true ? ' (the tenant is deleted)' : ''
   const rows = [
-    ...protections.map((each) => [each.tenant, each.stages.length > 0 ? 'protected' : 'unprotected', settingText(each)]),
-    ...freezes.map((each) => [each.tenant, 'frozen', causeText(each)]),
+    ...protections.map((each) => [each.tenant, each.stages.length > 0 ? 'protected' : 'unprotected', settingText(each) + noteOf(each)]),
+    ...freezes.map((each) => [each.tenant, 'frozen', causeText(each) + noteOf(each)]),
   ]
   printRows(['TENANT', 'STATE', 'DETAILS'], rows.map((row) => row.map(escapeLine)))
 }

@@ -42,7 +42,8 @@ async function protectionRoutes (instance: FastifyInstance): Promise<void> {
     return await app.responses.inTurn(request, async () => {
       app.access.recheck(request)
       const access = app.access.of(request)
-      const [protections, freezes] = [current(database.settings.protections), currentFreezes()]
+      const protections = current(database.settings.protections).map(markDeleted)
+      const freezes = currentFreezes().map(markDeleted)
       return {
         protections: await visibleGuards(access, database.catalog, protections),
         freezes: (await visibleGuards(access, database.catalog, freezes)).map(renderFreeze),
@@ -146,6 +147,10 @@ async function protectionRoutes (instance: FastifyInstance): Promise<void> {
 
   function current<Entry extends GuardedTenant> (entries: Entry[] = []): Entry[] {
     return entries.map((entry) => asOfNow(database.catalog, entry)).sort((a, b) => a.tenant < b.tenant ? -1 : 1)
+  }
+
+  function markDeleted<Entry extends GuardedTenant> (entry: Entry): Entry & { isDeleted?: true } {
+    return database.catalog.tenantByName(entry.tenant) === null ? { ...entry, isDeleted: true } : entry
   }
 
   function currentFreezes (): Freeze[] {

@@ -52,7 +52,11 @@ export const unfrozen = Type.Object({
   remaining: Type.Array(freeze, { description: 'The freezes of its ancestors, which still apply.' }),
 }, { examples: [{ wasFrozen: true, remaining: [] }] })
 
+const isDeleted = Type.Optional(Type.Boolean({
+  description: 'True if the tenant was deleted. The entry applies again after an undo, or to a new tenant with this name.',
+}))
+
 export const guardList = Type.Object({
-  protections: Type.Array(protection, { description: 'Sorted by tenant. The nearest protection of a tenant applies.' }),
-  freezes: Type.Array(freeze, { description: 'Sorted by tenant.' }),
+  protections: Type.Array(Type.Object({ ...protection.properties, isDeleted }), { description: 'Sorted by tenant. The nearest protection of a tenant applies.' }),
+  freezes: Type.Array(Type.Object({ ...freeze.properties, isDeleted }), { description: 'Sorted by tenant.' }),
 }, { examples: [{ protections: [exampleProtection], freezes: [exampleFreeze] }] })
