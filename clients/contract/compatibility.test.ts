@@ -44,7 +44,8 @@ t.test('lists exactly the tested servers in the compatibility table', async (t) 
     .map(([, library, server]) => [library, server])
   const [release, date] = upgrades.split('\n').find((line) => line.includes(firstRollingRelease))!.match(/[\d.-]+/g)!
   const oldest = `${release} of ${date}`
-  t.strictSame(rows, [['0.1', oldest], ['0.2', oldest], ['0.3', oldest], [version.replace(/\.\d+$/, ''), oldest]])
+  const libraries = ['0.1', '0.2', '0.3', '0.4', version.replace(/\.\d+$/, '')]
+  t.strictSame(rows, libraries.map((library) => [library, oldest]))
 })
 
 t.test('reports errors with a server from before the libraries', { skip }, async (t) => {
