@@ -43,8 +43,11 @@ test('reports a node that still has a removed token in its file', async (t) => {
   const first = await cluster.add({ CHANGEWELL_AUTH_TOKENS: own.config.authTokens! })
   await cluster.add({ CHANGEWELL_AUTH_TOKENS: other.config.authTokens!, CHANGEWELL_JOIN: first.proxy.address })
   await cluster.settled()
+  // The members can have their roles before they are ready, and before each has connected to the other.
+  for (const node of cluster.nodes) await waitFor(async () => (await node.get('/health')).body.status === 'up', 'a healthy node')
   const status = () => run(t, ['status', '--url', first.url])
-  t.equal((await status()).code, 0)
+  const before = await status()
+  t.equal(before.code, 0, before.stdout + before.stderr)
   own.write('tokens', `${tokenOf('ops')} ops\n`)
   await waitFor(async () => (await status()).code === 1, 'the problem')
   const { stdout } = await status()
