@@ -62,7 +62,7 @@ export const rolloutMutants: readonly Mutant[] = [
   {
     name: 'the watch of a last write ends with the first confirmation',
     mistake: 27,
-    edits: [{ file: watch, find: 'watched !== null || bakeMs === 0', replace: 'true' }],
+    edits: [{ file: watch, find: 'watched === null && bakeMs > 0', replace: 'false' }],
     seed: 46,
     invariant: 'result of the watch',
   },
