@@ -181,7 +181,9 @@ class Run {
     const { changes, tenants } = this.#knowledge
     const other = random.pick([...tenants.values()])?.name ?? 'a'
     for (const reference of [String(tenant), other]) {
-      const body = { name: 'web', inherit: true, revision: 0, rejected: { revision: changes.length, reason: 'Why not' } }
+      const rejected = { revision: changes.length, reason: 'Why not' }
+      // The consumer must not fall silent between the request of a user and that of the administrator.
+      const body = { name: 'web', inherit: true, revision: 0, rejected, intervalSeconds: 3600 }
       await this.#send('admin', { method: 'POST', url: `/tenants/${encodeURIComponent(reference)}/consumers`, body })
     }
     const references = random.chance(0.8) ? [tenant] : [tenant, other]
