@@ -9,6 +9,7 @@ import { run } from '../app/command.ts'
 import { startTeam } from '../proposals/team.ts'
 import { Instance } from '../rollouts/fleet.ts'
 import { containing, matches } from '../support/matches.ts'
+import { startPausingProxy } from '../support/pausing-proxy.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { withFiles } from './folders.ts'
@@ -126,6 +127,18 @@ t.test('orders commits by ancestry before their dates', async (t) => {
   t.equal(await read('workers'), 6)
   repository.git(repository.path, 'reset', '-q', '--hard', 'HEAD~2')
   matches(t, await job(repository.commit({}, { isShallow: false })), { code: 0, stderr: containing('does not contain') })
+})
+
+t.test('sees no conflict in a job that writes between the reads of the mark and the data', async (t) => {
+  const { repository, job, read } = await setUp(t)
+  const [first, second, third, fourth] = [5, 6, 7, 8].map((workers) => repository.commit(web({ workers })))
+  const overtaken = async (own, other) => (
+    await job(own, `--url ${await startPausingProxy(t, node.url, '/snapshot', () => job(other))}`))
+
+  matches(t, await overtaken(second, first), { code: 0, stdout: /workers\s+5 → 6/ })
+  t.equal(await read('workers'), 6)
+  matches(t, await overtaken(third, fourth), { code: 1, stderr: /already has commit \w+, which is newer than/ })
+  t.equal(await read('workers'), 8)
 })
 
 t.test('lets two repositories share a tenant', async (t) => {

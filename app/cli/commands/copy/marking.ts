@@ -26,11 +26,7 @@ export interface Marking extends MarkName, Omit<StoredMark, 'kind'>, MarkState {
   isOptional: boolean
 }
 
-/**
- * Call this before reading the rollouts and the data, so that the version covers both.
- *
- * @returns null if the command works without a mark, as with earlier releases
- */
+/** @returns null if the command works without a mark, as with earlier releases */
 export async function fetchMark (call: Call, tenant: string, options: MarkOptions): Promise<StoredMark | null> {
   if (options.git) return await readMark(call, { tenant, kind: 'git' }).catch(explainOldNode('--git'))
   return options.propose ? null : await readMark(call, { tenant, kind: 'folder' }).catch(nullIfRefused)

@@ -3,6 +3,7 @@ import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { isDecimal, isWithin, parentOf } from '../../../../model/names.ts'
 import { isRolling } from '../../../../model/proposal-record.ts'
+import type { ProposalSummary } from '../../../../presentation/responses.ts'
 import { callOf, nullIfRefused, type StreamCall } from '../../api/call.ts'
 import type { Change } from '../../api/change.ts'
 import { findTenant, throwMissing, unlessMissing } from '../../api/place.ts'
@@ -14,6 +15,7 @@ import { subjectOf, type CheckedPlan } from '../../tree/describe-plan.ts'
 import { assertNestable } from '../../tree/assert-nestable.ts'
 import { findDroppedFields } from '../../tree/dropped-fields.ts'
 import { deletionDoubt, ignoredWarnings, placeDoubt } from '../../tree/doubts.ts'
+import type { StoredMark } from '../../tree/mark.ts'
 import { entriesOfGoneTenant, isNamed, Merge } from '../../tree/merge.ts'
 import { addAuthors, assertNoConflicts } from './held.ts'
 import { fetchMark, markingOf, type Marking, type MarkOptions } from './marking.ts'
@@ -35,6 +37,12 @@ interface Source {
   folder: Folder
   /** Null without `--git`. */
   checkout: Checkout | null
+}
+
+interface ClusterState {
+  stored: StoredMark | null
+  listed: ProposalSummary[]
+  current: Tree
 }
 
 export interface Prepared extends Source {
@@ -104,12 +112,25 @@ function printReplaced ({ checkout, marking, merge, plan }: Prepared): void {
     : `this tenant has no mark of an earlier commit, so the folder wins in ${namesOf(replaced)}.`)
 }
 
+/**
+ * Reads again if another job has replaced the mark in between. Beside the earlier mark, its write would look like a
+ * change that Git has not seen.
+ */
+async function readCluster (send: StreamCall, tenant: string, options: PrepareOptions): Promise<ClusterState> {
+  let stored = await fetchMark(callOf(send), tenant, options)
+  for (;;) {
+    const listed = await listPending(send, tenant)
+    const current = await unlessMissing(readTree(send, tenant)) ?? new Tree()
+    const latest = stored && await fetchMark(callOf(send), tenant, options)
+    if (latest?.version === stored?.version) return { stored, listed, current }
+    stored = latest
+  }
+}
+
 async function compare (
   send: StreamCall, tenant: string, options: PrepareOptions, sourceFor: (top: string) => Promise<Source>
 ): Promise<Prepared> {
-  const stored = await fetchMark(callOf(send), tenant, options)
-  const listed = await listPending(send, tenant)
-  const current = await unlessMissing(readTree(send, tenant)) ?? new Tree()
+  const { stored, listed, current } = await readCluster(send, tenant, options)
   if (current.size === 0 && isDecimal(tenant)) throwMissing(tenant)
   // `tenant` can be an id.
   const [top = tenant] = current.keys()
