@@ -16,6 +16,8 @@ export interface Presence extends Pick<Sighting, 'key' | 'startedAt' | 'reported
   /** The id of the trial on its last stream, and the time since which it has had one. */
   sentTrial?: string | undefined
   trialAt?: number | undefined
+  /** No node has an open stream of it. Unless that stream was cut, only missed reports can show its end. */
+  lacksStream?: boolean | undefined
   /** It has announced trials, but has not reported yet. `report` has only its names. */
   isOpening?: true | undefined
 }
@@ -189,6 +191,7 @@ function withTrial (presence: Presence, sightings: Sightings, responding: Readon
   const last = lastStreamOf(sightings, responding)
   presence.pick = last?.pick
   presence.sentTrial = last?.trial
+  presence.lacksStream = ![...sightings.values()].some(({ stream }) => stream === 'open')
   if (last?.trial === undefined) return Object.assign(presence, { trialAt: undefined })
   // A node that the process has left keeps the trial of that time.
   const same = [...sightings.values()].filter(({ trial }) => sharePart(trial, last.trial))

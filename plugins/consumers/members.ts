@@ -12,7 +12,7 @@ import { groupsOf } from './survey.ts'
 import { TenantSurvey } from './tenant-survey.ts'
 
 /** A process, without relation to a write. With `wasUnwell`, it rejects committed values or lacks them for long. */
-export interface Member extends Process, Pick<Presence, 'pick' | 'sentTrial' | 'trialAt' | 'isOpening'> {
+export interface Member extends Process, Pick<Presence, 'pick' | 'sentTrial' | 'trialAt' | 'isOpening' | 'lacksStream'> {
   tenantId: number
   inherit: boolean
   collections: string[] | undefined
@@ -35,8 +35,9 @@ export async function membersOf (presences: Presence[], context: Omit<ReadingCon
     const tenant = database.catalog.tenantById(group[0]!.report.tenants.at(-1)!)
     if (tenant === null) continue
     const survey = new TenantSurvey({ ...context, budget: new ReadBudget() }, tenant, { lastRevision })
-    for (const { report, startedAt, reportedAt, end, revoked, pick, sentTrial, trialAt, isOpening } of group) {
+    for (const presence of group) {
       if (slices.isOver) await slices.next()
+      const { report, startedAt, reportedAt, end, revoked, pick, sentTrial, trialAt, isOpening, lacksStream } = presence
       const { name, instance, revision, rejected, inherit, collections, trial } = report
       const refused = refusedParts(report)
       const canBeStuck = end === undefined && revision < lastRevision && startedAt < stuckBefore
@@ -65,6 +66,7 @@ export async function membersOf (presences: Presence[], context: Omit<ReadingCon
         sentTrial: sentTrial ?? (end && trial),
         trialAt,
         isOpening,
+        lacksStream,
       })
     }
   }

@@ -16,6 +16,8 @@ export interface InstanceOptions {
   announces?: boolean
   /** Returns what the instance does with a trial. The default is to confirm it. */
   onTrial?: (changes: any[], id: string) => 'reject' | 'crash' | 'ignore' | undefined
+  /** Runs between the first report and the stream. */
+  beforeStream?: () => Promise<unknown>
 }
 
 let count = 0
@@ -48,6 +50,7 @@ export class Instance {
     const instance = new Instance(node, options)
     const tenant = encodeURIComponent(options.tenant)
     await instance.#read(`/tenants/${tenant}/changes?since=0`, { prefer: 'until-end' })
+    if (options.beforeStream !== undefined) await instance.#reports.then(options.beforeStream)
     if (instance.isRunning) await instance.#read(`/changes?tenant=${tenant}&since=${instance.revision}`)
     if (instance.isRunning) instance.#timer = setInterval(() => instance.report(), 2000).unref()
     await instance.#reports

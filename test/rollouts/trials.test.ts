@@ -47,6 +47,22 @@ t.test('tries a program with one process last, and does not pass it on the evide
   t.equal(earlier.length, 3)
 })
 
+t.test('waits for the stream of a successor that has confirmed the trial', async (t) => {
+  const [fleet, control] = [await Fleet.create(t, node), await Fleet.create(t, node)]
+  const [canary] = await fleet.add(1, 'web', { onTrial: () => 'crash' })
+  await Promise.all([fleet.add(7), control.add(8)])
+  const id = await fleet.start(undefined, quick)
+  await waitFor(() => !canary.isRunning, 'the crash')
+  const [successor] = await fleet.add(1, 'web', {
+    async beforeStream () {
+      await control.event(await control.start(undefined, quick), 'finished')
+      t.equal(fleet.exposed.length, 1, 'no wave starts in the time of a whole rollout')
+    },
+  })
+  t.ok(successor.trials[0]!.id, 'the successor has started with the trial')
+  await fleet.event(id, 'finished')
+})
+
 t.test('sends only differences of the values that a process can read', async (t) => {
   const fleet = await Fleet.create(t, node, ['web', 'own', 'plain'])
   const { tenant } = fleet

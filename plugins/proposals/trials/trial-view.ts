@@ -164,8 +164,10 @@ export class TrialView {
     })
   }
 
-  #valuesOf ({ refused, trial, rejected }: Member): Process['values'] {
+  #valuesOf ({ refused, trial, rejected, end, lacksStream }: Member): Process['values'] {
     if (refused.includes(this.part!)) return 'rejected'
+    // It may have crashed between its first report and its stream, or a late report may hide the cut of that stream.
+    if (end === undefined && lacksStream === true) return 'late'
     // A later write may be bad only together with the trial.
     return partsOf(trial).includes(this.part!) && (rejected === undefined || refused.length > 0) ? 'applied' : 'late'
   }
