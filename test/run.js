@@ -10,7 +10,7 @@ import { reportCoverage } from './runner/coverage.js'
 import { excerptOf, failureLines, timingTables } from './runner/report.js'
 import { Results } from './runner/results.js'
 import { runFile } from './runner/run-file.js'
-import { namedFiles, startsEarly, suiteOf, suites } from './runner/suites.js'
+import { namedFiles, runsInTurn, startsEarly, suiteOf, suites } from './runner/suites.js'
 
 /** `freePort` has this many ranges of ports. */
 const jobsMax = 8
@@ -58,9 +58,20 @@ if (files.length === 0) fail('No test file matches these options. Name other fil
 if (seed !== undefined) console.log(`Seed: ${seed}`)
 
 const finished = []
-const waiting = [...files.filter(startsEarly), ...files.filter((file) => !startsEarly(file))].values()
+const others = files.filter((file) => !runsInTurn(file))
+const waiting = [...others.filter(startsEarly), ...others.filter((file) => !startsEarly(file))].values()
 await Promise.all(Array.from({ length: jobs }, async (_, job) => {
-  for (const file of waiting) {
+  if (job === 0) await runAll(files.filter(runsInTurn), job)
+  await runAll(waiting, job)
+}))
+if (values.coverage) await reportCoverage()
+rmSync(output, { recursive: true })
+if (values.grep !== undefined && finished.every(({ isOk, counts }) => isOk && counts.pass === 0)) fail('No test has run. Check --grep.')
+printSummary()
+process.exitCode = finished.every(({ isOk }) => isOk) ? 0 : 1
+
+async function runAll (list, job) {
+  for (const file of list) {
     const result = await runFile(file, job, { ...values, seed })
     const { isOk, counts, seconds } = result
     finished.push(result)
@@ -69,12 +80,7 @@ await Promise.all(Array.from({ length: jobs }, async (_, job) => {
     console.log(`${isOk ? 'ok' : 'FAILED'} ${finished.length}/${files.length} ${file} (${counts.pass} passed, ${Math.round(seconds)} s)`)
     if (!isOk) console.log(failureLines(result).join('\n'))
   }
-}))
-if (values.coverage) await reportCoverage()
-rmSync(output, { recursive: true })
-if (values.grep !== undefined && finished.every(({ isOk, counts }) => isOk && counts.pass === 0)) fail('No test has run. Check --grep.')
-printSummary()
-process.exitCode = finished.every(({ isOk }) => isOk) ? 0 : 1
+}
 
 function readArguments () {
   const options = {}

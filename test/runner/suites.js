@@ -174,3 +174,8 @@ export function suiteOf (file) {
 export function startsEarly (file) {
   return file.startsWith('test/upgrade/')
 }
+
+/** Each of these files has up to 160 processes at a time, so they run one after the other. */
+export function runsInTurn (file) {
+  return file.startsWith('test/rollouts/weather/')
+}

@@ -132,7 +132,7 @@ t.test('orders commits by ancestry before their dates', async (t) => {
 t.test('sees no conflict in a job that writes between the reads of the mark and the data', async (t) => {
   const { repository, job, read } = await setUp(t)
   const [first, second, third, fourth] = [5, 6, 7, 8].map((workers) => repository.commit(web({ workers })))
-  const overtaken = async (own, other) => (
+  const overtaken = async (own: string, other: string) => (
     await job(own, `--url ${await startPausingProxy(t, node.url, '/snapshot', () => job(other))}`))
 
   matches(t, await overtaken(second, first), { code: 0, stdout: /workers\s+5 → 6/ })
