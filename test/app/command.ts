@@ -26,13 +26,12 @@ export interface Installation {
   cwd: string
 }
 
-function localBuild (): Installation {
-  return { program: [process.execPath, built()], cwd: project }
-}
+/** A build blocks the process for seconds, so it must end before the first node or timeout of a test starts. */
+const localBuild: Installation = { program: [process.execPath, built()], cwd: project }
 
 /** Starts `changewell` as a child process, and kills it at the end of the test. */
 export function start (
-  t: Test, args: string[], settings: Record<string, string> = {}, installation: Installation = localBuild()
+  t: Test, args: string[], settings: Record<string, string> = {}, installation: Installation = localBuild
 ): RunningCommand {
   const { program: [program, ...first], cwd } = installation
   const child = spawn(program, [...first, ...args],
@@ -66,6 +65,6 @@ export function commandsOf (t: Test, { url }: { url: string }): (...args: string
 export function runWithInput (
   t: Test, path: string, args: string[], settings: Record<string, string> = {}
 ): Promise<CommandResult> {
-  const { program, cwd } = localBuild()
+  const { program, cwd } = localBuild
   return start(t, args, settings, { program: ['sh', '-c', `cat ${path} | "$0" "$@"`, ...program], cwd }).ended
 }

@@ -135,9 +135,9 @@ t.test('sees no conflict in a job that writes between the reads of the mark and 
   const overtaken = async (own: string, other: string) => (
     await job(own, `--url ${await startPausingProxy(t, node.url, '/snapshot', () => job(other))}`))
 
-  matches(t, await overtaken(second, first), { code: 0, stdout: /workers\s+5 → 6/ })
+  matches(t, await overtaken(second!, first!), { code: 0, stdout: /workers\s+5 → 6/ })
   t.equal(await read('workers'), 6)
-  matches(t, await overtaken(third, fourth), { code: 1, stderr: /already has commit \w+, which is newer than/ })
+  matches(t, await overtaken(third!, fourth!), { code: 1, stderr: /already has commit \w+, which is newer than/ })
   t.equal(await read('workers'), 8)
 })
 
