@@ -10,7 +10,7 @@ import { reportCoverage } from './runner/coverage.js'
 import { excerptOf, failureLines, timingTables } from './runner/report.js'
 import { Results } from './runner/results.js'
 import { runFile } from './runner/run-file.js'
-import { namedFiles, runsInTurn, startsEarly, suiteOf, suites } from './runner/suites.js'
+import { namedFiles, runsAlone, startsEarly, suiteOf, suites } from './runner/suites.js'
 
 /** `freePort` has this many ranges of ports. */
 const jobsMax = 8
@@ -58,12 +58,10 @@ if (files.length === 0) fail('No test file matches these options. Name other fil
 if (seed !== undefined) console.log(`Seed: ${seed}`)
 
 const finished = []
-const others = files.filter((file) => !runsInTurn(file))
+await runAll(files.filter(runsAlone), 0)
+const others = files.filter((file) => !runsAlone(file))
 const waiting = [...others.filter(startsEarly), ...others.filter((file) => !startsEarly(file))].values()
-await Promise.all(Array.from({ length: jobs }, async (_, job) => {
-  if (job === 0) await runAll(files.filter(runsInTurn), job)
-  await runAll(waiting, job)
-}))
+await Promise.all(Array.from({ length: jobs }, (_, job) => runAll(waiting, job)))
 if (values.coverage) await reportCoverage()
 rmSync(output, { recursive: true })
 if (values.grep !== undefined && finished.every(({ isOk, counts }) => isOk && counts.pass === 0)) fail('No test has run. Check --grep.')

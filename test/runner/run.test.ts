@@ -19,7 +19,7 @@ function projectWith (t: Test, tests: Record<string, string>) {
   symlinkSync(join(project, 'node_modules'), join(cwd, 'node_modules'))
   mkdirSync(join(cwd, 'clients'))
   write('test/runner/suites.js', `export const namedFiles = [], suites = ['quick'], suiteOf = () => 'quick'
-    export const startsEarly = () => false, runsInTurn = () => false`)
+    export const startsEarly = () => false, runsAlone = () => false`)
   write('test/support/seed.ts', 'export const seed = process.env.TEST_SEED')
   const writeTest = (name: string, code: string) => write(`test/${name}.test.ts`, `import t from 'tap'\n${code}`)
   for (const [name, code] of Object.entries(tests)) writeTest(name, code)

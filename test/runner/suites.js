@@ -175,7 +175,10 @@ export function startsEarly (file) {
   return file.startsWith('test/upgrade/')
 }
 
-/** Each of these files has up to 160 processes at a time, so they run one after the other. */
-export function runsInTurn (file) {
+/**
+ * These files start several processes per second. Beside other files, a start takes half of the life of a recycled
+ * worker, and a stage never finds all of its canaries running for long enough.
+ */
+export function runsAlone (file) {
   return file.startsWith('test/rollouts/weather/')
 }

@@ -24,7 +24,7 @@ export interface Selection {
 
 /**
  * An instance needs about 15 MiB of its own, and those of one file get a sixth of the memory. More instances would
- * leave the nodes too little CPU time, because other test files run too.
+ * leave the nodes too little CPU time.
  */
 const processes = new Quota(Math.min(160, totalmem() / 6 / (15 * 2 ** 20)))
 
