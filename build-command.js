@@ -82,7 +82,7 @@ function runModules (entry, modules, helpers) {
 /** Returns the modules that the entry can reach, with their imports. */
 async function findModules () {
   function setup ({ onResolve, onLoad }) {
-    onResolve({ filter: packageModules }, () => ({ path: resolve('app/cli/commands/node/needs-package.ts') }))
+    onResolve({ filter: packageModules }, () => ({ path: resolve('cli/commands/node/needs-package.ts') }))
     onLoad({ filter: /\.ts$/ }, ({ path }) => ({ loader: 'ts', contents: sourceOf(path) }))
   }
   const plugins = [{ name: 'commands', setup }]

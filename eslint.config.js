@@ -23,7 +23,7 @@ export default [
   { files: ['{test,clients/contract,clients/*/test}/**/*.{ts,tsx}'], rules: fixedSeeds },
   { files: code, plugins: { structure: { rules: { imports } } }, rules: { 'structure/imports': 'error' } },
   {
-    files: ['{app,plugins,discovery,storage,presentation,formats,model,lib}/**/*.ts'],
+    files: ['{app,cli,plugins,discovery,storage,presentation,formats,model,lib}/**/*.ts'],
     ignores: ['app/config*.ts'],
     rules: { 'no-restricted-properties': ['error', { object: 'process', property: 'env', message: 'Add a setting to app/config.ts.' }] },
   },

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { parseMoment } from '../../app/cli/options/moment.ts'
+import { parseMoment } from '../../cli/options/moment.ts'
 import { run } from '../app/command.ts'
 import { bearer, tokenOf } from '../auth/files.ts'
 import { matches } from '../support/matches.ts'

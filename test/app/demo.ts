@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs'
 import type { Test } from 'tap'
-import { readProc } from '../../app/cli/processes/read-proc.ts'
+import { readProc } from '../../cli/processes/read-proc.ts'
 import { program } from '../support/build.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'

@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { test } from 'tap'
-import { callOnce } from '../../app/cli/api/call.ts'
+import { callOnce } from '../../cli/api/call.ts'
 import { startNode } from '../support/node.ts'
 
 const eventOf = (megabytes: number): object => ({ data: 'x'.repeat(megabytes * 1_000_000) })

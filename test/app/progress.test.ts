@@ -10,7 +10,7 @@ import { tempDir } from '../support/temp-dir.ts'
 function programOf (t: Test, task: object, updates: readonly number[]): string {
   const path = join(tempDir(t), 'task.mjs')
   writeFileSync(path, `
-    import { withProgress } from ${JSON.stringify(join(project, 'app/cli/terminal/progress.ts'))}
+    import { withProgress } from ${JSON.stringify(join(project, 'cli/terminal/progress.ts'))}
     const result = await withProgress(${JSON.stringify(task)}, async (update) => {
       for (const done of ${JSON.stringify(updates)}) update(done)
       return 'finished'

@@ -4,7 +4,7 @@ import { test } from 'tap'
 import { settings } from '../../app/config.ts'
 import { explainedErrors } from '../../app/errors-page.ts'
 import { variableName } from '../../app/read-settings.ts'
-import { settingsTable } from '../../app/cli/commands/node/settings-table.ts'
+import { settingsTable } from '../../cli/commands/node/settings-table.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { run } from './command.ts'
 

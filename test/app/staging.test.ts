@@ -1,6 +1,6 @@
 import t from 'tap'
-import { programsTable } from '../../app/cli/terminal/rollout-text.ts'
-import { stagingLines } from '../../app/cli/terminal/staging.ts'
+import { programsTable } from '../../cli/terminal/rollout-text.ts'
+import { stagingLines } from '../../cli/terminal/staging.ts'
 import type { Forecast, RolloutProgram, Staging } from '../../presentation/responses.ts'
 
 const stages: NonNullable<Staging['stages']> = [5, 25].map((percent) => (

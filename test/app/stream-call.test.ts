@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { test, type Test } from 'tap'
-import { openCall, openStreamCall, type StreamCall } from '../../app/cli/api/call.ts'
+import { openCall, openStreamCall, type StreamCall } from '../../cli/api/call.ts'
 
 /** Starts a server in place of a node, and returns a function that calls it. */
 async function serve (t: Test, listener: RequestListener): Promise<{ url: string, send: StreamCall }> {

@@ -1,5 +1,5 @@
 import { test } from 'tap'
-import { toItems } from '../../app/cli/transfer/other-systems/pairs.ts'
+import { toItems } from '../../cli/transfer/other-systems/pairs.ts'
 import { matches } from '../support/matches.ts'
 import { Kv, ownPath, parentPath, share, startConsulNode, trimHistory } from './kv.ts'
 

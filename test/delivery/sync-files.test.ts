@@ -4,10 +4,10 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { test, type Test } from 'tap'
-import type { Destination, Files } from '../../app/cli/commands/delivery/destination.ts'
-import { SyncedFile } from '../../app/cli/commands/delivery/synced-file.ts'
-import { SyncedFolder } from '../../app/cli/commands/delivery/synced-folder.ts'
-import { writeFiles } from '../../app/cli/files/write-files.ts'
+import type { Destination, Files } from '../../cli/commands/delivery/destination.ts'
+import { SyncedFile } from '../../cli/commands/delivery/synced-file.ts'
+import { SyncedFolder } from '../../cli/commands/delivery/synced-folder.ts'
+import { writeFiles } from '../../cli/files/write-files.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
 const filesOf = (texts: Record<string, string>): Files => (

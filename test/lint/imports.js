@@ -13,7 +13,7 @@ const aboveServices = ['plugins/', '!plugins/api/', '!plugins/console/', 'discov
 /** Returns the layers that a part of the command line may import: the named parts, and none of the server. */
 function cli (...parts) {
   const shared = ['app/config.ts', 'app/read-settings.ts', 'app/version.ts', 'clients/node/src/', 'presentation/', ...base]
-  return [...parts.map((part) => `app/cli/${part}/`), ...shared]
+  return [...parts.map((part) => `cli/${part}/`), ...shared]
 }
 
 const forCommands = cli('transfer', 'tree', 'sealing', 'writes', 'files', 'options', 'api', 'processes', 'certificates', 'failures', 'terminal')
@@ -25,22 +25,22 @@ const forCommands = cli('transfer', 'tree', 'sealing', 'writes', 'files', 'optio
  */
 const layers = {
   'app/main.ts': cli('commands', 'options', 'failures', 'terminal'),
-  'app/cli/commands/node/': [...forCommands, ...server],
-  'app/cli/commands/backup/': [...forCommands, ...server],
-  'app/cli/commands/': forCommands,
+  'cli/commands/node/': [...forCommands, ...server],
+  'cli/commands/backup/': [...forCommands, ...server],
+  'cli/commands/': forCommands,
   // Restores a backup to a temporary database. `load` imports this file only if it gets a backup.
-  'app/cli/transfer/backup-source.ts': [...forCommands, 'storage/'],
-  'app/cli/transfer/': cli('transfer', 'sealing', 'files', 'options', 'api', 'failures', 'terminal'),
-  'app/cli/tree/': cli('files', 'api', 'terminal'),
-  'app/cli/sealing/': cli('files', 'api', 'failures', 'terminal'),
-  'app/cli/writes/': cli('options', 'api', 'failures', 'terminal'),
-  'app/cli/files/': cli('api', 'failures', 'terminal'),
-  'app/cli/options/': cli('api'),
-  'app/cli/api/': cli('failures', 'terminal'),
-  'app/cli/processes/': cli(),
-  'app/cli/certificates/': cli(),
-  'app/cli/failures/': cli(),
-  'app/cli/terminal/': cli(),
+  'cli/transfer/backup-source.ts': [...forCommands, 'storage/'],
+  'cli/transfer/': cli('transfer', 'sealing', 'files', 'options', 'api', 'failures', 'terminal'),
+  'cli/tree/': cli('files', 'api', 'terminal'),
+  'cli/sealing/': cli('files', 'api', 'failures', 'terminal'),
+  'cli/writes/': cli('options', 'api', 'failures', 'terminal'),
+  'cli/files/': cli('api', 'failures', 'terminal'),
+  'cli/options/': cli('api'),
+  'cli/api/': cli('failures', 'terminal'),
+  'cli/processes/': cli(),
+  'cli/certificates/': cli(),
+  'cli/failures/': cli(),
+  'cli/terminal/': cli(),
   'app/config.ts': ['app/read-settings.ts', ...base],
   'app/read-settings.ts': base,
   'app/version.ts': [],
@@ -92,7 +92,7 @@ function layerOf (file) {
 
 function isAllowed (from, file, isType) {
   const to = layerOf(file) ?? file
-  // `app/` is a layer of its own, and does not stand for the command line.
+  // `app/` is a layer of its own, and does not stand for the entry of the command.
   const includesTarget = (path) => path === 'app/' ? to === path : to.startsWith(path)
   const allowed = isType ? layers[from].map((path) => path.replace(/^type /, '')) : layers[from]
   return to === from || (allowed.some(includesTarget) && !allowed.includes(`!${to}`))
@@ -100,12 +100,12 @@ function isAllowed (from, file, isType) {
 
 /** The commands are the files that `app/main.ts` registers. */
 function isCommand (file) {
-  return file.startsWith('app/cli/commands/') && importsOf('app/main.ts').includes(file)
+  return file.startsWith('cli/commands/') && importsOf('app/main.ts').includes(file)
 }
 
-/** Returns the folder of a group of commands, such as `app/cli/commands/data/`, or undefined. */
+/** Returns the folder of a group of commands, such as `cli/commands/data/`, or undefined. */
 function groupOf (file) {
-  return /^app\/cli\/commands\/[^/]+\//.exec(file)?.[0]
+  return /^cli\/commands\/[^/]+\//.exec(file)?.[0]
 }
 
 /** Maps each file to the files that it imports, also for types. */

@@ -21,6 +21,6 @@ test('loads the server or a native module only for commands that open a data dir
   const commands = inputs['app/main.ts']!.imports.filter(({ kind }) => kind === 'dynamic-import').map(({ path }) => path)
   t.ok(commands.length > 40)
   const heavy = ['app/main.ts', ...commands].filter((file) => loadedWith(file).some((path) => serverOrNative.test(path)))
-  t.strictSame(heavy.map((path) => path.replace('app/cli/commands/', '')).sort(),
+  t.strictSame(heavy.map((path) => path.replace('cli/commands/', '')).sort(),
     ['backup/recover.ts', 'backup/restore.ts', 'node/docs.ts', 'node/serve.ts'])
 })

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { test } from 'tap'
-import { inferSchema } from '../../app/cli/commands/schema/infer.ts'
+import { inferSchema } from '../../cli/commands/schema/infer.ts'
 import { bearer, files, tokenOf } from '../auth/files.ts'
 import { commandsOf } from '../app/command.ts'
 import { matches } from '../support/matches.ts'

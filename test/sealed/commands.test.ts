@@ -2,7 +2,7 @@ import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:cry
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
-import { readPrivateKey, readRecipientsFile } from '../../app/cli/sealing/key-files.ts'
+import { readPrivateKey, readRecipientsFile } from '../../cli/sealing/key-files.ts'
 import { unseal } from '../../model/sealed/cipher.ts'
 import { shownValue } from '../../model/sealed/format.ts'
 import { runWithInput, type CommandResult } from '../app/command.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'tap'
-import { readDump } from '../../app/cli/api/read-dump.ts'
+import { readDump } from '../../cli/api/read-dump.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { allChanges } from '../../storage/read/history.ts'
 import { firstRevisionOf } from '../../storage/read/history-gaps.ts'

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { issue, type CertificateRequest, type Issued } from '../../app/cli/certificates/issue.ts'
+import { issue, type CertificateRequest, type Issued } from '../../cli/certificates/issue.ts'
 import type { Config } from '../../app/config.ts'
 import { tempDir } from './temp-dir.ts'
 

@@ -5,7 +5,7 @@ import { createServer as createSecureServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { exportJWK, generateKeyPair, SignJWT, type CryptoKey, type JWK } from 'jose'
 import type { Test } from 'tap'
-import type { Issued } from '../../app/cli/certificates/issue.ts'
+import type { Issued } from '../../cli/certificates/issue.ts'
 
 export interface SigningKey {
   privateKey: CryptoKey

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { removeDirectory } from '../../app/cli/transfer/temp-directory.ts'
+import { removeDirectory } from '../../cli/transfer/temp-directory.ts'
 
 /** A RAM disk if the system has one, for tests that open a Raft log thousands of times. */
 const memoryDir = existsSync('/dev/shm') ? '/dev/shm' : tmpdir()

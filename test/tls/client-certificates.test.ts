@@ -1,6 +1,6 @@
 import pino from 'pino'
 import { test, type Test } from 'tap'
-import type { CertificateRequest } from '../../app/cli/certificates/issue.ts'
+import type { CertificateRequest } from '../../cli/certificates/issue.ts'
 import { bearer, files } from '../auth/files.ts'
 import { loadConfig } from '../../app/config-loader.ts'
 import { type Config } from '../../app/config.ts'

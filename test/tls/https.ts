@@ -4,7 +4,7 @@ import { request, type RequestOptions } from 'node:https'
 import type { AddressInfo, Server } from 'node:net'
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls'
 import type { Test } from 'tap'
-import type { Issued } from '../../app/cli/certificates/issue.ts'
+import type { Issued } from '../../cli/certificates/issue.ts'
 
 export function portOf (server: Pick<Server, 'address'>): number {
   return (server.address() as AddressInfo).port

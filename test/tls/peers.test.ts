@@ -1,7 +1,7 @@
 import { connect } from 'node:net'
 import { test, type Test } from 'tap'
 import { supportedClusterVersion } from '../../model/cluster-version.ts'
-import { issue, type Issued } from '../../app/cli/certificates/issue.ts'
+import { issue, type Issued } from '../../cli/certificates/issue.ts'
 import type { Config } from '../../app/config.ts'
 import { authority, days, leaf, PemFolder } from '../support/certificates.ts'
 import { matches } from '../support/matches.ts'

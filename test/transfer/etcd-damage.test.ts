@@ -3,7 +3,7 @@ import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
 import t from 'tap'
-import { openEtcdSnapshot } from '../../app/cli/transfer/other-systems/etcd-snapshot.ts'
+import { openEtcdSnapshot } from '../../cli/transfer/other-systems/etcd-snapshot.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
 /** Without its hash, the snapshot is like the database file of an etcd member. */

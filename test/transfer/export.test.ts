@@ -1,7 +1,7 @@
 import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'tap'
-import { writeFiles } from '../../app/cli/files/write-files.ts'
+import { writeFiles } from '../../cli/files/write-files.ts'
 import { matches } from '../support/matches.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { readPath, valuesOf } from './values-in-files.ts'

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type Test } from 'tap'
-import { writeFiles } from '../../app/cli/files/write-files.ts'
+import { writeFiles } from '../../cli/files/write-files.ts'
 import { run } from '../app/command.ts'
 import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'

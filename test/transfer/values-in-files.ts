@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Test } from 'tap'
-import { openFiles, type FileOptions } from '../../app/cli/files/read-files.ts'
-import type { Value } from '../../app/cli/api/item.ts'
+import { openFiles, type FileOptions } from '../../cli/files/read-files.ts'
+import type { Value } from '../../cli/api/item.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
 export interface Imported {

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'tap'
-import { durationText } from '../../../app/cli/terminal/time.ts'
+import { durationText } from '../../../cli/terminal/time.ts'
 import { matches } from '../../support/matches.ts'
 import { keysPath, startNodeWithCollection } from '../../support/node.ts'
 import { tempDir } from '../../support/temp-dir.ts'

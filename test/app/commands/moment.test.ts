@@ -1,5 +1,5 @@
 import { test } from 'tap'
-import { parseMoment } from '../../../app/cli/options/moment.ts'
+import { parseMoment } from '../../../cli/options/moment.ts'
 
 process.env.TZ = 'Europe/Berlin'
 

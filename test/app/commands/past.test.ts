@@ -1,6 +1,6 @@
 import { test } from 'tap'
-import { parseMoment } from '../../../app/cli/options/moment.ts'
-import { localTime } from '../../../app/cli/terminal/time.ts'
+import { parseMoment } from '../../../cli/options/moment.ts'
+import { localTime } from '../../../cli/terminal/time.ts'
 import { convertToNewCluster } from '../../support/convert-to-new-cluster.ts'
 import { keysPath, startNode, startNodeWithCollection } from '../../support/node.ts'
 import { tempDir } from '../../support/temp-dir.ts'

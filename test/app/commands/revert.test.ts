@@ -1,5 +1,5 @@
 import { test } from 'tap'
-import { parseMoment } from '../../../app/cli/options/moment.ts'
+import { parseMoment } from '../../../cli/options/moment.ts'
 import { matches } from '../../support/matches.ts'
 import { keysPath, startNodeWithCollection } from '../../support/node.ts'
 import { commandsOf } from '../command.ts'

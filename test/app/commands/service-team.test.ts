@@ -1,7 +1,7 @@
 /* The output of the commands for a team that can read and write only its service. */
 import assert from 'node:assert/strict'
 import t from 'tap'
-import { HiddenRolloutWatch } from '../../../app/cli/commands/data/notices/hidden-rollout-watch.ts'
+import { HiddenRolloutWatch } from '../../../cli/commands/data/notices/hidden-rollout-watch.ts'
 import { accessFiles, checkout, postTo, production, put, sibling } from '../../api/incident.ts'
 import { bearer, tokenOf } from '../../auth/files.ts'
 import { Instance } from '../../rollouts/fleet.ts'

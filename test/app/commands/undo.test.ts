@@ -1,6 +1,6 @@
 import { test } from 'tap'
-import { callOf, openStreamCall, type Call } from '../../../app/cli/api/call.ts'
-import { undoWrite } from '../../../app/cli/writes/undo-write.ts'
+import { callOf, openStreamCall, type Call } from '../../../cli/api/call.ts'
+import { undoWrite } from '../../../cli/writes/undo-write.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { matches } from '../../support/matches.ts'
 import { keysPath, startNodeWithCollection } from '../../support/node.ts'

@@ -1,0 +1,17 @@
+import type { ConnectionOptions } from '../../clients/node/src/http.ts'
+import { changingToken } from './call.ts'
+import { endpointOf } from './connection.ts'
+
+/** Returns the URLs and the credentials of this command as options for the client library. */
+export async function clientOptionsOf (urls: string): Promise<ConnectionOptions> {
+  const changing = await changingToken(urls)
+  const all = urls.split(',').map((url) => new URL(url.trim()))
+  const { authorization = '', certificates: { ca, cert, key } } = await endpointOf(urls.split(',')[0]!.trim(), false)
+  const [scheme, secret = ''] = authorization.split(' ')
+  // The client library takes a password only as a part of the URL.
+  const [, user = '', password = ''] = /^(.*?):(.*)$/s.exec(scheme === 'Basic' ? Buffer.from(secret, 'base64').toString() : '') ?? []
+  const credentials = { username: encodeURIComponent(user), password: encodeURIComponent(password) }
+  for (const url of all) Object.assign(url, credentials)
+  const token = changing ?? (scheme === 'Bearer' ? secret : undefined)
+  return { url: all.map(({ href }) => href), token, ca: ca?.toString(), cert: cert?.toString(), key: key?.toString() }
+}

@@ -1,0 +1,56 @@
+import { buffer } from 'node:stream/consumers'
+import type { Submitted } from '../../presentation/responses.ts'
+import { ExplainedError } from '../../lib/explained-error.ts'
+import { jsonWith } from '../../model/json/raw-json.ts'
+import type { StageRequest } from '../../model/rollout.ts'
+import { RejectedError, type StreamCall } from './call.ts'
+import { oldNodeError } from './old-node.ts'
+
+export interface SubmitOptions {
+  propose?: true | undefined
+  stages?: StageRequest[] | undefined
+  /** Uses the stages of the protections. No flag sets it: see `withRollout`. */
+  rollout?: true | undefined
+  /** The reason. `declareEmergency` adds it to the requests. */
+  emergency?: string | undefined
+}
+
+export function isSubmission ({ propose, stages, rollout }: SubmitOptions): boolean {
+  return propose === true || stages !== undefined || rollout === true
+}
+
+/**
+ * Sends a write or its dry run, with the members of `SubmitOptions`. Nodes of earlier releases reject
+ * unknown members of a body, so they never apply such a write.
+ *
+ * @param content a JSON object with at least one member
+ * @returns the body of the response
+ */
+export async function postWrite (
+  send: StreamCall, path: string, content: string, options: SubmitOptions
+): Promise<Buffer> {
+  const headers = { 'content-type': 'application/json' }
+  if (!isSubmission(options)) return await buffer((await send('POST', path, headers, content)).body)
+  const { propose, stages, rollout } = options
+  const extended = jsonWith(content, {
+    propose: JSON.stringify(propose), stages: JSON.stringify(stages), rollout: JSON.stringify(rollout),
+  })
+  return await buffer((await send('POST', path, headers, extended).catch(explainSubmission)).body)
+}
+
+/** Handles the error of a request about a proposal. */
+export function explainSubmission (error: unknown): never {
+  if (!(error instanceof RejectedError)) throw error
+  const { code, field = '' } = error.problem
+  const isUnknown = /^\/(propose|stages)$/.test(field) && error.message.includes('is not a known')
+  if (isUnknown || code === 'ROUTE_NOT_FOUND') throw oldNodeError('proposals and rollouts')
+  if (!field.startsWith('/stages') || code === 'STAGES_REQUIRED') throw error
+  const [, , index] = field.split('/')
+  const subject = index === undefined ? '--stages' : `stage ${Number(index) + 1}`
+  throw new ExplainedError(error.message.replace(/^.*?\/stages\S*/, subject), 2)
+}
+
+/** A submission without changes gets the response of an ordinary write. */
+export function isSubmitted (response: object | null): response is Submitted {
+  return response !== null && 'needsApproval' in response
+}

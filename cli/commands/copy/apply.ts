@@ -1,0 +1,290 @@
+import { stderr, stdout } from 'node:process'
+import { InvalidArgumentError, Option, type Command } from 'commander'
+import { count, shortList } from '../../../lib/amounts.ts'
+import type { Caller, Import, Submitted } from '../../../presentation/responses.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { validateMessage } from '../../../model/names.ts'
+import { isRolling } from '../../../model/proposal-record.ts'
+import { callOf, isRejection, openStreamCall, type StreamCall } from '../../api/call.ts'
+import { messageOption } from '../../options/arguments.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
+import { printFindings } from '../../sealing/check-values.ts'
+import { confirm } from '../../terminal/confirm.ts'
+import { isTemporary } from '../../terminal/expiry.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
+import { shortId } from '../../tree/commit-order.ts'
+import { subjectOf } from '../../tree/describe-plan.ts'
+import { keyOf } from '../../tree/items.ts'
+import { assertInEffect } from './held.ts'
+import {
+  abortContradicting, covers, describePending, isContradicting, overlaps, overtakenError,
+} from './other-writers.ts'
+import type { Pending } from './pending.ts'
+import { isRemoval, type Plan } from '../../tree/plan.ts'
+import { prepare, prepareAgain, type Prepared, type PrepareOptions } from './prepare.ts'
+import { differs, linesOf, outcomeOf, report, textOf, type ReportOptions } from './report.ts'
+import { announce, record, sendPrepared } from './send-prepared.ts'
+import { OutdatedPlanError } from '../../tree/send-plan.ts'
+import type { ListedValue } from '../../writes/other-values.ts'
+import { NotAppliedError, waitForRollout } from '../../writes/wait-for-rollout.ts'
+import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { isSubmitted, type SubmitOptions } from '../../api/post-write.ts'
+import { printStaging } from '../../terminal/staging.ts'
+import { addSubmitOptions, finishSubmission, outputOf } from '../../writes/submission.ts'
+import { withRollout } from '../../api/with-rollout.ts'
+
+interface Options extends WaitOptions, SubmitOptions, PrepareOptions, ReportOptions {
+  yes?: true
+  message?: string
+}
+
+/** The state of a command that writes. */
+interface Job {
+  send: StreamCall
+  options: Options
+  /** True if the plan was printed for a confirmation. */
+  isShown: boolean
+  /** The ids of the rollouts because of which the node has refused the plan. */
+  conflicts: Set<number>
+}
+
+/** Returns the error of an attempt if it is still true for the next plan. Otherwise, the command continues. */
+type Setback = ((next: Prepared) => Error | null) & {
+  /** Replaces the error of the next plan. */
+  outcome?: Error
+}
+
+export default function apply (command: Command): void {
+  addSubmitOptions(addWaitOptions(addNodeOptions(command)))
+    .description('Makes a tenant and its child tenants equal to a folder, in one atomic write. A subfolder is a child tenant, ' +
+      'a file is a collection, and the file _tenant.yaml has the sharing and the schemas. Keys that expire are left alone. ' +
+      'Joins a rollout with the same changes, aborts one that contradicts the folder, and waits for one with a part of the changes.')
+    .argument('<path>', 'A folder, such as one from `changewell export --tree`')
+    .argument('<tenant>', 'The tenant of the folder, such as acme')
+    .addOption(new Option('--check', 'Like --dry-run, but exit with code 1 if the cluster differs, also if it only has more data')
+      .conflicts(['dryRun', 'plan', 'wait', 'propose', 'stages']))
+    .option('-n, --dry-run', 'Print the changes and their plan, and check that the cluster would accept them')
+    .option('--plan <plan>', 'Make exactly the changes of an earlier dry run, or fail. Does not ask for confirmation.')
+    .option('--delete', 'Also delete the tenants, collections, keys, schemas and sharing that only the cluster has')
+    .option('--git', 'Record the commit of the folder, and write only what Git has changed since the last one. ' +
+      'Keeps other changes, such as an undo. Fails for an older commit, and if both sides have changed a key.')
+    .option('--overwrite <name>', 'With --git, let the folder win in this tenant, collection or key. Can be repeated.', addName)
+    .option('--allow-older', 'With --git, apply a commit although the tenant has a newer one')
+    .option('--force', 'Accept a folder that names another tenant. With --delete, also one that is empty or lacks more than half of the data.')
+    .option('--yes', 'Do not ask for confirmation before deletions')
+    .option('--spring', 'Read a repository of Spring Cloud Config. Each application gets the collection TENANT/PROFILE/APPLICATION/config.')
+    .addOption(new Option('--spring-profiles <list>', 'Like --spring, but with these profiles, such as default,docker,docker+mysql')
+      .argParser(parseProfiles).implies({ spring: true }))
+    .addOption(messageOption())
+    .addOption(new Option('--format <format>', 'Format of the plan. Markdown fits a comment on a pull request.')
+      .choices(['text', 'markdown']).default('text').conflicts('json'))
+    .option('--json', 'Print JSON, with the whole values')
+    .action(run)
+    .addHelpText('after', `
+Output: + added, ~ changed, - deleted
+
+Examples:
+  changewell export acme config --tree
+  changewell apply config acme --check
+  changewell apply config acme --delete --dry-run --format markdown
+  changewell apply config acme --git --delete --yes --wait 60s
+  changewell apply config acme --git --overwrite acme/production/web/workers
+  changewell apply config acme --stages 5%:10m,25%:30m --dry-run
+  changewell apply config/staging acme/staging
+  changewell apply spring-config acme --spring`)
+}
+
+function addName (name: string, names: string[] = []): string[] {
+  return [...names, name.normalize('NFC').replace(/\/$/, '')]
+}
+
+function parseProfiles (text: string): string[] {
+  if (/^[^\s,+/]+([,+][^\s,+/]+)*$/.test(text)) return text.split(',')
+  throw new InvalidArgumentError('Separate profiles with commas, and join those that are active together with +.')
+}
+
+async function run (path: string, tenant: string, options: Options): Promise<void> {
+  const { message } = options
+  const fault = message === undefined ? null : validateMessage(message)
+  if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)
+  if (!options.git && (options.overwrite ?? options.allowOlder)) {
+    throw new ExplainedError(`${options.overwrite ? '--overwrite' : '--allow-older'} needs --git. Without it, the folder always wins.`, 2)
+  }
+  const send = await openStreamCall(options.url)
+  const prepared = await prepare(send, path, tenant, options)
+  const { folder, plan, pending } = prepared
+  // The plan also has the warnings, but it can go to a file.
+  if (!stdout.isTTY) printFindings(plan.warnings)
+  if (options.check ?? options.dryRun) return await preview(send, prepared, options)
+  await assertCanWait(options, folder.top)
+  const removals = plan.changes.filter(isRemoval).length
+  const asks = removals > 0 && !options.yes && !options.propose && options.plan === undefined
+  if (asks) {
+    const checked = await check(send, prepared, options)
+    stderr.write(textOf(prepared) + linesOf(describePending(pending.filter(isRolling), plan)))
+    printStaging(checked)
+    await confirm(`Make ${count(plan.changes.length, 'change')} with ${count(removals, 'deletion')} in ${folder.top}?`, 'the deletions')
+  }
+  stderr.write(linesOf(describePending(pending.filter(({ state }) => state === 'open'), plan)))
+  const opposed = await abortable(send, prepared, options)
+  const isCurrent = await announce(send, prepared, opposed) && await abortContradicting(callOf(send), opposed)
+  if (!isCurrent) return await run(path, tenant, options)
+  const job = { send, options, isShown: asks, conflicts: new Set<number>() }
+  const remaining = pending.map((each): Pending => opposed.includes(each) ? { ...each, state: 'aborted' } : each)
+  const last = await converge(job, { ...prepared, pending: remaining })
+  if (last === null) return await run(path, tenant, options)
+  const { blocked, held } = last.plan
+  if (last.checkout !== null && !options.allowOlder) assertInEffect(held, shortId(last.checkout.id))
+  if (blocked.length === 0) return
+  const names = escapeLine(shortList(blocked.map(subjectOf)))
+  throw new ExplainedError(`temporary values block ${count(blocked.length, 'change')}: ${names}. ` +
+    'When they end, values return that differ from the folder. Run the command again then, or undo their writes first.')
+}
+
+/**
+ * Returns the contradicting rollouts that the command aborts. A folder that still needs an approval takes back only
+ * the rollouts of its own author.
+ *
+ * @throws RejectedError if the cluster would refuse the plan anyway
+ */
+async function abortable (send: StreamCall, prepared: Prepared, options: Options): Promise<Pending[]> {
+  const all = prepared.pending.filter(isContradicting)
+  if (all.length === 0) return all
+  if (prepared.plan.changes.length > 0) {
+    await sendPrepared(send, prepared, options, true).catch((error: unknown) => {
+      if (!isRejection(error, 'ROLLOUT_CONFLICT', 'STAGES_REQUIRED')) throw error
+    })
+  }
+  if (!options.propose) return all
+  const { identity } = (await callOf(send)<Caller>('GET', '/whoami')).body
+  for (const { id } of all.filter(({ author }) => author !== identity)) {
+    printWarning(`rollout ${id} of another author contradicts the folder, and continues. To end it, run: changewell rollouts abort ${id}`)
+  }
+  return all.filter(({ author }) => author === identity)
+}
+
+async function preview (send: StreamCall, prepared: Prepared, options: Options): Promise<void> {
+  let freeze: Error | undefined
+  const checked = await check(send, prepared, options).catch((error: unknown) => {
+    if (!isRejection(error, 'TENANT_FROZEN')) throw error
+    freeze = error
+    return null
+  })
+  stdout.write(report(prepared, checked, options))
+  if (options.format !== 'markdown') printStaging(checked)
+  if (freeze !== undefined && !options.check) throw freeze
+  if (freeze !== undefined) printWarning(freeze.message)
+  if (options.check && differs(prepared)) process.exitCode = 1
+}
+
+/** Asks whether the cluster would accept the plan. Returns null without changes, and if it must wait for a rollout. */
+async function check (send: StreamCall, prepared: Prepared, options: Options): Promise<Import | null> {
+  if (prepared.plan.changes.length === 0) return null
+  try {
+    return await withRollout(options, (options) => sendPrepared(send, prepared, options, true)) as Import
+  } catch (error) {
+    if (!isRejection(error, 'ROLLOUT_CONFLICT')) throw error
+    printWarning(`the stages are not planned yet, because rollout ${error.problem.id} changes the same keys.`)
+    return null
+  }
+}
+
+/**
+ * Plans again after each rollout or write of another client that was in the way. Returns the last plan, or null if the
+ * command must start again.
+ */
+async function converge (job: Job, prepared: Prepared): Promise<Prepared | null> {
+  const setback = await attempt(job, prepared)
+  if (setback === null) return prepared
+  const next = await prepareAgain(job.send, prepared, job.options)
+    .catch((error: unknown) => { throw setback.outcome ?? error })
+  const error = setback(next)
+  if (error !== null) throw error
+  const overtaken = overtakenError(prepared.plan, next.plan, next.pending)
+  if (overtaken === null) return await converge(job, next)
+  // The mark has shown that this commit is still the newest one.
+  if (job.options.git) return null
+  throw overtaken
+}
+
+/** Returns null if the command is complete. */
+async function attempt (job: Job, prepared: Prepared): Promise<Setback | null> {
+  const { options, conflicts } = job
+  const { plan } = prepared
+  // An emergency write aborts these rollouts.
+  const pending = options.emergency === undefined ? prepared.pending : []
+  const same = pending.find((each) => covers(each, plan))
+  const first = pending.find((each) => isRolling(each)
+    ? overlaps(each, plan) || conflicts.has(each.id)
+    : each.isWatched && each.agreed.size > 0 && options.wait !== undefined)
+  if (same === undefined && first !== undefined) return await waitFor(first, options)
+  try {
+    if (same === undefined) await withRollout(options, (options) => write({ ...job, options }, prepared))
+    else await join(job, prepared, same)
+    return null
+  } catch (error) {
+    // Of two equal rollouts, the first one to finish aborts the other.
+    if (error instanceof NotAppliedError) return unlessMade(new Set(plan.changes.map(keyOf)), error, true)
+    if (isRejection(error, 'MARK_CHANGED')) return () => null
+    if (error instanceof OutdatedPlanError) return (next) => next.plan.id === plan.id ? error : null
+    if (!isRejection(error, 'ROLLOUT_CONFLICT') || conflicts.has(error.problem.id!)) throw error
+    conflicts.add(error.problem.id!)
+    return () => null
+  }
+}
+
+async function join ({ send, options, isShown }: Job, prepared: Prepared, rollout: Pending): Promise<void> {
+  const { id, state, stages, unstaged } = rollout
+  await record(send, prepared)
+  stderr.write(`${isShown ? '' : textOf(prepared)}Rollout ${id} is ${state}, and has all these changes, so this command joins it.\n`)
+  await finishSubmission({ id, needsApproval: false, stages: stages!, unstaged: unstaged! }, options)
+}
+
+async function waitFor ({ id, agreed }: Pending, { url }: Options): Promise<Setback> {
+  stderr.write(`Rollout ${id} changes the same keys. This command waits for its end, and then plans again.\n`)
+  try {
+    await waitForRollout({ url, id })
+    return () => null
+  } catch (error) {
+    if (!(error instanceof NotAppliedError)) throw error
+    error.message += '\nNothing was written, because the folder has changes of this rollout. To try them again, run the command again.'
+    return unlessMade(agreed, error, false)
+  }
+}
+
+/**
+ * The changes of a failed rollout were bad or unwanted, so the command does not repeat them.
+ *
+ * @param isOwn false if the command can succeed without them
+ */
+function unlessMade (agreed: Set<string>, error: Error, isOwn: boolean): Setback {
+  if (!isOwn) return ({ plan }) => overlaps({ agreed }, plan) ? error : null
+  const isMissing = ({ changes, held }: Plan): boolean => (
+    [...changes, ...held.map(({ change }) => change)].some((change) => agreed.has(keyOf(change))))
+  return Object.assign(({ plan }: Prepared) => isMissing(plan) ? error : null, { outcome: error })
+}
+
+async function write ({ send, options, isShown }: Job, prepared: Prepared): Promise<void> {
+  const { folder, plan: { changes } } = prepared
+  const written: Import | Submitted | null = changes.length === 0
+    ? await record(send, prepared)
+    : await sendPrepared(send, prepared, options, false)
+  if (isSubmitted(written)) {
+    if (!isShown) stderr.write(textOf(prepared))
+    return await finishSubmission(written, options)
+  }
+  const isBrief = isShown && !options.json && options.format === 'text'
+  const output = options.json ? stdout : outputOf({ ...options, rollout: undefined })
+  output.write(isBrief ? `${outcomeOf(prepared, written, options)}\n` : report(prepared, written, options))
+  await waitForConsumers(options, { tenant: folder.top, ...written, listUnchanged: async () => listCommon(prepared) })
+}
+
+/** Lists the values that the keys of the folder had before the write. */
+function listCommon ({ folder, current }: Prepared): Array<Pick<ListedValue, 'revision' | 'isTemporary'>> {
+  return [...current].flatMap(([tenant, collections]) => [...collections].flatMap(([collection, { values }]) => {
+    const wanted = folder.tree.get(tenant)?.get(collection)?.values
+    const common = [...values.values()].filter(({ key }) => wanted?.has(key))
+    return common.map((value) => ({ revision: value.revision!, isTemporary: isTemporary(value) }))
+  }))
+}

@@ -1,0 +1,74 @@
+import { stderr } from 'node:process'
+import type { Command } from 'commander'
+import { escapeLine } from '../../../lib/escape-controls.ts'
+import { addApplyOptions, apply, type ApplyOptions } from '../../transfer/apply.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { FaultList } from '../../transfer/fault-list.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
+import { addFileOptions, openFiles, type FileOptions } from '../../files/read-files.ts'
+import type { Target } from '../../api/target.ts'
+import { openCall } from '../../api/call.ts'
+import { warnIfTenant } from '../../api/place.ts'
+import type { Source, Value } from '../../api/item.ts'
+import { collectionArgument } from '../../options/arguments.ts'
+import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { explainPathFailure } from '../../failures/path-failure.ts'
+import { addSealOptions, sealSource, type SealOptions } from '../../sealing/seal-source.ts'
+import { isSubmitted } from '../../api/post-write.ts'
+import { printFindings } from '../../sealing/check-values.ts'
+import { checkOverrides } from '../../tree/check-overrides.ts'
+import { addSubmitOptions, finishSubmission } from '../../writes/submission.ts'
+
+type Options = ApplyOptions & FileOptions & SealOptions & WaitOptions
+
+export default function importFiles (command: Command): void {
+  addSubmitOptions(addWaitOptions(addSealOptions(addFileOptions(addApplyOptions(command)))))
+    .description('Writes JSON, YAML, TOML, .properties, .env and text files to a collection, and creates it and its tenants if they ' +
+      'are missing. The differences are one atomic write.')
+    .argument('<path>', 'A folder: each file becomes a key, such as eu/checkout for eu/checkout.json. ' +
+      'A file: each member or variable becomes a key.')
+    .addArgument(collectionArgument())
+    .option('--in-parts', 'Write key by key if the changes exceed one atomic write: 10,000 changes or 16 MiB', false)
+    .action(run)
+    .addHelpText('after', `
+Examples:
+  changewell import config acme/web --dry-run
+  changewell import config acme/web --delete --yes -m 'Release 42'
+  changewell import .env acme/web --seal '*_PASSWORD'`)
+}
+
+async function run (path: string, target: Target, options: Options): Promise<void> {
+  if (options.inParts && options.revertOnFailure) throw new ExplainedError('--revert-on-failure needs one atomic write. Remove --in-parts.', 2)
+  try {
+    const { source, warnings, hidden, others } = await openFiles(path, target, options)
+    for (const warning of warnings) printWarning(warning)
+    if (options.delete) await checkComplete(path, source, others)
+    const ignored = [...others, ...hidden]
+    if (ignored.length > 0) stderr.write(`changewell: ignored ${ignored.length} hidden files and other formats, such as ${escapeLine(ignored[0]!)}\n`)
+    if (others.length > 0) stderr.write('changewell: to import the other formats and text files, add --all-files\n')
+    await warnIfTenant(await openCall(options.url), target)
+    await assertCanWait(options, target.tenant)
+    const otherValues = new Map<string, number>()
+    const sealed = await sealSource(source, target, options)
+    const values: Value[] = []
+    for await (const { value } of sealed()) if (value !== undefined) values.push(value)
+    printFindings(await checkOverrides(options.url, target, values))
+    const written = await apply(sealed, { ...options, onKey: (key, revision) => otherValues.set(key, revision) })
+    if (isSubmitted(written)) await finishSubmission(written, options)
+    else await waitForConsumers(options, { ...target, ...written, otherValues })
+  } catch (error) {
+    throw explainPathFailure(error, (error as NodeJS.ErrnoException).path ?? path)
+  }
+}
+
+/** Rejects a source that is probably incomplete, because --delete would delete keys by mistake. */
+async function checkComplete (path: string, source: Source, others: string[]): Promise<void> {
+  if (others.length > 0) {
+    const faults = new FaultList()
+    for (const file of others) faults.add(escapeLine(file))
+    throw new ExplainedError('--delete requires that all files are .json, .yaml or .env files. ' +
+      `Add --all-files, or rename, remove or hide these files (a hidden file starts with a dot):\n${faults.text}`)
+  }
+  for await (const { value } of source()) if (value !== undefined) return
+  throw new ExplainedError(`${path} contains no values, so --delete would delete all keys of the collection. Check the path.`)
+}

@@ -1,0 +1,84 @@
+/* Connects `apply` with the mark of its tenant. */
+import { bytesText } from '../../../lib/amounts.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { markLimits, splitContent, type MarkChange, type MarkName } from '../../../model/mark.ts'
+import { nullIfRefused, RejectedError, type Call } from '../../api/call.ts'
+import { explainOldNode } from '../../api/old-node.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
+import type { Checkout } from '../../tree/checkout.ts'
+import { orderOf, shortId, withCheckout } from '../../tree/commit-order.ts'
+import {
+  decodeState, encodeState, markPath, readMark, type MarkEntry, type MarkState, type StoredMark,
+} from '../../tree/mark.ts'
+
+export interface MarkOptions {
+  git?: true
+  overwrite?: string[]
+  allowOlder?: true
+  propose?: true | undefined
+  dryRun?: true
+  check?: true
+}
+
+/** The mark that a plan depends on. Its commits include the checkout. */
+export interface Marking extends MarkName, Omit<StoredMark, 'kind'>, MarkState {
+  /** True if a command that changes nothing succeeds without the role `write`, and without a free disk. */
+  isOptional: boolean
+}
+
+/** @returns null if the command works without a mark, as with earlier releases */
+export async function fetchMark (call: Call, tenant: string, options: MarkOptions): Promise<StoredMark | null> {
+  if (options.git) return await readMark(call, { tenant, kind: 'git' }).catch(explainOldNode('--git'))
+  return options.propose ? null : await readMark(call, { tenant, kind: 'folder' }).catch(nullIfRefused)
+}
+
+/** @throws ExplainedError if the checkout is older than the mark, unless the command writes nothing */
+export function markingOf (stored: StoredMark, top: string, checkout: Checkout | null, options: MarkOptions): Marking {
+  let state: MarkState | null = null
+  try {
+    if (stored.content !== null) state = decodeState(stored.content, top)
+  } catch (error) {
+    if (checkout !== null && !options.overwrite?.includes(top)) throw error
+  }
+  const isOptional = checkout === null || options.propose === true
+  const marking = { ...stored, tenant: top, isOptional, entries: state?.entries ?? null, commits: state?.commits ?? [] }
+  if (checkout === null) return marking
+  const order = orderOf(checkout, marking.commits)
+  const [own, other] = [checkout.id, order.other ?? ''].map(shortId)
+  if (order.result === 'diverged') printWarning(`commit ${own} does not contain ${other}, which ${top} has. The plan takes back what it lacks.`)
+  if (order.result === 'older' || order.result === 'unknown') {
+    const fault = order.result === 'older'
+      ? `${top} already has commit ${other}, which is newer than ${own}.`
+      : `${top} has commit ${other} with the same date as ${own}, and the clone does not show which one is newer. Fetch more history.`
+    if (options.allowOlder ?? options.dryRun ?? options.check) printWarning(fault)
+    else throw new ExplainedError(`nothing was written, because ${fault} To take the newer commits back, add --allow-older.`)
+  }
+  return { ...marking, commits: withCheckout(checkout, marking.commits, order) }
+}
+
+/**
+ * Returns the member `mark` of a write. Without `--git`, a folder that is too large gets a mark without entries.
+ *
+ * @throws ExplainedError if the mark of `--git` is too large
+ */
+export function markChangeOf (marking: Marking, entries: Map<string, MarkEntry> | null): MarkChange {
+  const { tenant, kind, version, commits } = marking
+  const content = encodeState({ commits, entries })
+  if (content.length <= markLimits.contentBytes) return { tenant, kind, ifVersion: version, content }
+  if (kind === 'folder') return { tenant, kind, ifVersion: version, content: '' }
+  throw new ExplainedError(`nothing was written, because the folder has too many keys for --git: its mark would have ${bytesText(content.length)}, ` +
+    `and the limit is ${bytesText(markLimits.contentBytes)}. Apply subfolders one by one.`)
+}
+
+/** Replaces the mark without a write of data, and updates `marking`. */
+export async function storeMark (call: Call, marking: Marking, entries: Map<string, MarkEntry> | null): Promise<void> {
+  const change = markChangeOf(marking, entries)
+  const { ifVersion, content } = change
+  if (content === marking.content) return
+  try {
+    await call('PUT', markPath(marking), { ifVersion, parts: splitContent(change).parts })
+    Object.assign(marking, { version: ifVersion + 1, content })
+  } catch (error) {
+    if (!marking.isOptional || !(error instanceof RejectedError) || error.code === 'MARK_CHANGED') throw error
+  }
+}

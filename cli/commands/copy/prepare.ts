@@ -1,0 +1,171 @@
+import { shortList } from '../../../lib/amounts.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { isDecimal, isWithin, parentOf } from '../../../model/names.ts'
+import { isRolling } from '../../../model/proposal-record.ts'
+import type { ProposalSummary } from '../../../presentation/responses.ts'
+import { callOf, nullIfRefused, type StreamCall } from '../../api/call.ts'
+import type { Change } from '../../api/change.ts'
+import { findTenant, throwMissing, unlessMissing } from '../../api/place.ts'
+import { explainPathFailure } from '../../failures/path-failure.ts'
+import { assertNoRefusedValues, checkValues } from '../../sealing/check-values.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
+import { readCheckout, uncommittedDoubt, type Checkout } from '../../tree/checkout.ts'
+import { subjectOf, type CheckedPlan } from '../../tree/describe-plan.ts'
+import { assertNestable } from '../../tree/assert-nestable.ts'
+import { findDroppedFields } from '../../tree/dropped-fields.ts'
+import { deletionDoubt, ignoredWarnings, placeDoubt } from '../../tree/doubts.ts'
+import type { StoredMark } from '../../tree/mark.ts'
+import { entriesOfGoneTenant, isNamed, Merge } from '../../tree/merge.ts'
+import { addAuthors, assertNoConflicts } from './held.ts'
+import { fetchMark, markingOf, type Marking, type MarkOptions } from './marking.ts'
+import { comparePending, listPending, type Pending } from './pending.ts'
+import { isRemoval, planChanges, type PlannedChange } from '../../tree/plan.ts'
+import { readFolder, type Folder, type LayoutOptions } from '../../tree/read-folder.ts'
+import { expressionWarning } from '../../tree/spring-repository.ts'
+import { readTree, Tree } from '../../tree/tree.ts'
+import { assertFitsOneWrite } from '../../tree/write-limit.ts'
+
+export interface PrepareOptions extends LayoutOptions, MarkOptions {
+  url: string
+  plan?: string
+  delete?: true
+  force?: true
+}
+
+interface Source {
+  folder: Folder
+  /** Null without `--git`. */
+  checkout: Checkout | null
+}
+
+interface ClusterState {
+  stored: StoredMark | null
+  listed: ProposalSummary[]
+  current: Tree
+}
+
+export interface Prepared extends Source {
+  marking: Marking | null
+  merge: Merge
+  /** Includes the unmanaged parts, because they can inherit values. */
+  current: Tree
+  plan: CheckedPlan
+  pending: Pending[]
+}
+
+/** Computes the changes that make a tenant equal to a folder, and rejects those that must not be sent. */
+export async function prepare (
+  send: StreamCall, path: string, tenant: string, options: PrepareOptions
+): Promise<Prepared> {
+  const explain = (error: NodeJS.ErrnoException): never => { throw explainPathFailure(error, error.path ?? path) }
+  const prepared = await compare(send, tenant, options, async (top) => {
+    const folder = await readFolder(path, top, options).catch(explain)
+    return { folder, checkout: options.git ? checkoutOf(folder, options) : null }
+  })
+  const { folder, plan } = prepared
+  printReplaced(prepared)
+  for (const name of options.overwrite ?? []) {
+    if (![...plan.changes, ...plan.blocked].some((change) => isNamed(change, name))) printWarning(`--overwrite ${name} matches no change.`)
+  }
+  for (const warning of ignoredWarnings(folder)) printWarning(warning)
+  const expressions = folder.isSpring ? expressionWarning(plan.changes) : null
+  if (expressions !== null) printWarning(expressions)
+  if (options.plan !== undefined && options.plan !== plan.id) {
+    throw new ExplainedError('the folder would now make other changes than in the preview, so nothing was written. ' +
+      'The files, the data or the arguments have changed. Preview it again.')
+  }
+  const doubt = options.force ? null : await placeDoubt(folder).catch(explain) ?? deletionDoubt(plan, folder)
+  if (doubt !== null) throw new ExplainedError(`nothing was written, because ${doubt}. Check the folder and the tenant. To continue anyway, add --force.`)
+  assertFitsOneWrite(plan.changes, folder)
+  assertNoRefusedValues(plan.warnings)
+  if (!options.check) assertNestable(plan, folder)
+  return prepared
+}
+
+/** Compares the same files with the current data. */
+export async function prepareAgain (send: StreamCall, source: Source, options: PrepareOptions): Promise<Prepared> {
+  return await compare(send, source.folder.top, options, async () => source)
+}
+
+/** @throws ExplainedError unless the folder is that of a commit, or the command writes nothing */
+function checkoutOf (folder: Folder, { overwrite = [], dryRun, check }: PrepareOptions): Checkout {
+  const outside = overwrite.find((name) => !isWithin(name, folder.top))
+  if (outside !== undefined) throw new ExplainedError(escapeLine(`--overwrite ${outside} is not in ${folder.top}. Give the full name, as the plan prints it.`), 2)
+  const checkout = readCheckout(folder.path)
+  const doubt = uncommittedDoubt(folder)
+  if (doubt === null) return checkout
+  if (!(dryRun ?? check)) throw new ExplainedError(`nothing was written, because ${doubt}. Commit the files, or remove --git.`)
+  printWarning(doubt)
+  return checkout
+}
+
+/** Warns if the folder wins against changes that it may not have seen. */
+function printReplaced ({ checkout, marking, merge, plan }: Prepared): void {
+  const namesOf = (changes: PlannedChange[]): string => escapeLine(shortList(changes.map(subjectOf)))
+  const replaced = checkout === null
+    ? merge.hold(plan.changes, new Set()).filter(({ change, reason }) => reason !== 'unseen' || !isRemoval(change)).map(({ change }) => change)
+    : plan.changes.filter((change) => marking!.entries === null && (change.before !== undefined || isRemoval(change)))
+  if (replaced.length === 0) return
+  printWarning(checkout === null
+    ? `the folder wins against what was undone, aborted or changed since the last apply: ${namesOf(replaced)}. To keep such changes, add --git.`
+    : `this tenant has no mark of an earlier commit, so the folder wins in ${namesOf(replaced)}.`)
+}
+
+/**
+ * Reads again if another job has replaced the mark in between. Beside the earlier mark, its write would look like a
+ * change that Git has not seen.
+ */
+async function readCluster (send: StreamCall, tenant: string, options: PrepareOptions): Promise<ClusterState> {
+  let stored = await fetchMark(callOf(send), tenant, options)
+  for (;;) {
+    const listed = await listPending(send, tenant)
+    const current = await unlessMissing(readTree(send, tenant)) ?? new Tree()
+    const latest = stored && await fetchMark(callOf(send), tenant, options)
+    if (latest?.version === stored?.version) return { stored, listed, current }
+    stored = latest
+  }
+}
+
+async function compare (
+  send: StreamCall, tenant: string, options: PrepareOptions, sourceFor: (top: string) => Promise<Source>
+): Promise<Prepared> {
+  const { stored, listed, current } = await readCluster(send, tenant, options)
+  if (current.size === 0 && isDecimal(tenant)) throwMissing(tenant)
+  // `tenant` can be an id.
+  const [top = tenant] = current.keys()
+  const { folder, checkout } = await sourceFor(top)
+  const isGone = current.size === 0 && stored?.content === ''
+  const marking = stored && markingOf(isGone ? { ...stored, content: null } : stored, top, checkout, options)
+  const entries = isGone ? entriesOfGoneTenant(folder) : marking?.entries ?? null
+  const merge = new Merge(folder, current, entries, options.overwrite ?? [])
+  const deletes = options.delete === true
+  const parents = current.size === 0 ? await missingParents(send, top) : []
+  const pending: Pending[] = []
+  // With a mark, a commit that removes a key contradicts its rollout, also without `--delete`.
+  const hasMark = checkout !== null && marking!.entries !== null
+  for (const each of listed) {
+    const isLeftAlone = (change: Change): boolean => hasMark && each.state !== 'open' && merge.isUnchangedInFolder(change)
+    pending.push(await comparePending(send, each, folder, deletes || (hasMark && each.state !== 'open'), isLeftAlone))
+  }
+  const hold = checkout === null ? undefined : (changes: PlannedChange[]) => merge.hold(changes, rollingKeys(pending))
+  const plan = planChanges(folder.tree, folder.unmanaged.omitFrom(current), { deletes, parents, hold })
+  await addAuthors(callOf(send), plan.held)
+  if (!options.check) assertNoConflicts(plan.held)
+  const warnings = plan.changes.length === 0 ? [] : await checkValues(options.url, plan.changes, [{ tenant: top }])
+  warnings.push(...await findDroppedFields(send, top, plan.changes, current))
+  return { folder, checkout, marking, merge, current, plan: { ...plan, warnings }, pending }
+}
+
+/** A change of such a key stays in the plan, which joins, awaits or aborts the rollout. */
+function rollingKeys (pending: Pending[]): Set<string> {
+  return new Set(pending.filter(isRolling).flatMap(({ touched }) => [...touched]))
+}
+
+async function missingParents (send: StreamCall, tenant: string): Promise<string[]> {
+  const parent = parentOf(tenant)
+  if (parent === '') return []
+  // A caller who cannot read the parent cannot create it either.
+  const isMissing = await findTenant(callOf(send), parent).then((found) => found === null, nullIfRefused)
+  return isMissing === true ? [...await missingParents(send, parent), parent] : []
+}

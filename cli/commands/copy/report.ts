@@ -1,0 +1,58 @@
+/* The output of `apply`. */
+import { count } from '../../../lib/amounts.ts'
+import type { Import } from '../../../presentation/responses.ts'
+import { stagingLines } from '../../terminal/staging.ts'
+import { planJson, planMarkdown, planText, reportedHeld } from '../../tree/describe-plan.ts'
+import { ignoredWarnings } from '../../tree/doubts.ts'
+import { reachOf } from '../../tree/reach.ts'
+import { undoHint } from '../../writes/listed-changes.ts'
+import { describePending, isContradicting } from './other-writers.ts'
+import type { Prepared } from './prepare.ts'
+
+export interface ReportOptions {
+  check?: true
+  dryRun?: true
+  format: 'text' | 'markdown'
+  json?: true
+}
+
+export function differs ({ plan: { changes, kept, held, blocked }, pending }: Prepared): boolean {
+  // A temporary override leaves an empty collection behind. If a collection has content, `kept` also lists that.
+  const hasMore = kept.some(({ type }) => type !== 'collection-delete')
+  return changes.length + reportedHeld(held).length + blocked.length > 0 || hasMore || pending.some(isContradicting)
+}
+
+export function textOf ({ plan, current }: Prepared): string {
+  return planText(plan, reachOf(plan.changes, current))
+}
+
+export function linesOf (lines: string[]): string {
+  return lines.map((line) => `${line}\n`).join('')
+}
+
+/** @param result null if there are no changes, or if the node has not accepted the dry run */
+export function report (prepared: Prepared, result: Import | null, options: ReportOptions): string {
+  const { folder, current, plan, pending } = prepared
+  const reach = reachOf(plan.changes, current)
+  const dryRun = options.check ?? options.dryRun ?? false
+  const others = dryRun ? describePending(pending, plan) : []
+  if (options.json) {
+    return planJson(plan, reach, { tenant: folder.top, dryRun, ...result, ...others.length > 0 && { pending: others } })
+  }
+  const description = options.format === 'markdown'
+    ? planMarkdown(plan, reach, [...ignoredWarnings(folder), ...others, ...stagingLines(result?.staging)])
+    : planText(plan, reach) + linesOf(others)
+  const skipped = result?.skippedChecks ?? []
+  const note = skipped.length === 0 ? '' : `Not checked, because you cannot make this write: ${skipped.join(', ')}.\n`
+  return `${description}${note}${outcomeOf(prepared, result, options)}\n`
+}
+
+/** Contains no names, so it is also valid Markdown. */
+export function outcomeOf (prepared: Prepared, result: Import | null, { check, dryRun }: ReportOptions): string {
+  const { plan: { id, changes, held, blocked }, pending } = prepared
+  if (check) return differs(prepared) ? 'The cluster differs from the folder.' : 'The cluster is equal to the folder.'
+  const isOpposed = pending.some((each) => isContradicting(each) || each.state === 'aborted')
+  if (changes.length === 0) return blocked.length + reportedHeld(held).length > 0 || isOpposed ? 'Nothing was written.' : 'Nothing to do.'
+  if (!dryRun) return `Applied ${count(changes.length, 'change')}. ${undoHint(result!.revision)}`
+  return `Nothing was written. To make exactly these changes, replace --dry-run with: --plan ${id}`
+}

@@ -1,0 +1,208 @@
+import { stdin, stdout } from 'node:process'
+import type { Command } from 'commander'
+import { deletionsText, isDeletion } from '../../../presentation/differences.ts'
+import type { Revert } from '../../../presentation/responses.ts'
+import type { RawJson } from '../../../model/json/raw-json.ts'
+import { isDecimal } from '../../../model/names.ts'
+import { count } from '../../../lib/amounts.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { listValues, type ListedPlace, type ListedValue } from '../../writes/other-values.ts'
+import { confirm } from '../../terminal/confirm.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
+import {
+  findPastPlace, findRenamed, findTenant, meaningsOf, unlessMissing, type Moment, type PlaceName,
+} from '../../api/place.ts'
+import { PendingChanges } from '../../api/pending-changes.ts'
+import { describeReach, readReach, withReach, type Reach } from '../../api/reach.ts'
+import { messageOption } from '../../options/arguments.ts'
+import { callOf, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
+import { momentOption } from '../../options/moment.ts'
+import { nameOf } from '../../api/item.ts'
+import { tenantPath } from '../../api/paths.ts'
+import {
+  createsPlace, describeChange, earlierStateLine, parseWithChanges, printNotes, undoHint,
+} from '../../writes/listed-changes.ts'
+import { isSubmission, postWrite, type SubmitOptions } from '../../api/post-write.ts'
+import { printStaging } from '../../terminal/staging.ts'
+import { addSubmitOptions, outputOf, submitPlan } from '../../writes/submission.ts'
+
+interface Options extends WaitOptions, SubmitOptions {
+  at: Moment
+  /** False leaves the child tenants as they are. */
+  children: boolean
+  dryRun?: true
+  yes?: true
+  message?: string
+  json?: true
+}
+
+interface Result {
+  place: PlaceName
+  /** The response as JSON. */
+  text: Buffer
+  answer: Revert<RawJson>
+  /** True if the changes were printed before the revert. */
+  isShown?: boolean
+}
+
+export default function revert (command: Command): void {
+  addSubmitOptions(addWaitOptions(addNodeOptions(command)))
+    .description('Reverts a tenant, a collection or a key to an earlier revision, in one atomic write. Restores deleted data, and deletes keys, collections and child tenants that were created since. To take back only one write, use undo.')
+    .argument('<place>', 'A tenant with its child tenants, such as acme/web, or a collection, such as acme/web/config')
+    .argument('[key]', 'Revert only this key of the collection')
+    .addOption(momentOption('--at <time>', 'Revision or time to revert to').makeOptionMandatory())
+    .option('--no-children', 'Do not revert the child tenants')
+    .option('-n, --dry-run', 'Only print the changes, and the tenants that inherit them')
+    .option('--yes', 'Do not ask for confirmation. Only a revert that deletes data asks, and only on a terminal.')
+    .addOption(messageOption())
+    .option('--json', 'Print JSON, with the whole values')
+    .action(run)
+    .addHelpText('after', `
+Output: + created again or restored, - deleted, ~ changed back
+
+Examples:
+  changewell revert acme/web --at 14:00 --dry-run
+  changewell revert acme/web --at 14:00 -m 'Undo the release'
+  changewell revert acme/web/config http --at 1042`)
+}
+
+/** Attempts on a terminal if other clients change the data between the dry run and the revert. */
+const attemptsMax = 5
+
+async function run (name: string, key: string | undefined, options: Options): Promise<void> {
+  const { url, at, children, dryRun, message, yes } = options
+  const send = await openStreamCall(url)
+  const call = callOf(send)
+  const request = { ...'revision' in at ? { revision: Number(at.revision) } : at, key, message, ...!children && { descendants: false } }
+  const meanings = meaningsOf(name).filter(({ collection }) => key === undefined || collection !== undefined)
+  const pending = await PendingChanges.list(url)
+  async function post (fields: object): Promise<Result | null> {
+    const result = await revertPlace(send, meanings, { ...request, ...fields }, options)
+    if (result === null) return null
+    const { place, answer } = result
+    const hasChildren = children && place.collection === undefined
+    await pending.warn([{ ...place, key, hasChildren }], answer.changes, options)
+    return result
+  }
+  if (meanings[0] !== undefined) await assertCanWait(options, meanings[0].tenant)
+  const submits = isSubmission(options) && !dryRun
+  const asks = stdin.isTTY && stdout.isTTY && !yes && !dryRun && !submits
+  const result = asks ? await revertAfterQuestion(options, post) : await post({ dryRun: submits || dryRun })
+  if (result === null) throw new ExplainedError(await explainMissing(call, send, name, meanings, at))
+  if (submits && result.answer.changes.length > 0) return await submit(result, request, options)
+  await print(call, name, key, result, options)
+  const { place, answer: { previous, revision } } = result
+  async function listUnchanged (reverted: ListedPlace): Promise<ListedValue[]> {
+    // The revert can have deleted the collection.
+    const values = await unlessMissing(listValues(send, reverted)) ?? []
+    return values.filter((value) => (children || !value.isInChild) && (key === undefined || value.key === key))
+  }
+  await waitForConsumers(options, { ...place, previous, revision, listUnchanged })
+}
+
+/** Shows the result of a dry run, and submits its changes as a proposal or a rollout. */
+async function submit ({ place, answer }: Result, request: object, options: Options): Promise<void> {
+  const { changes, from, plan } = answer
+  printChanges(answer, await readReach(options.url, changes), options)
+  const asks = stdin.isTTY && !options.yes && !options.propose && changes.some(isDeletion)
+  printStaging(answer)
+  if (asks) await confirm(`This deletes ${deletionsText(changes)}. Continue?`, 'the revert')
+  const planned = { ...request, collection: place.collection, at: undefined, revision: from, plan }
+  await submitPlan(`${tenantPath(place.tenant)}/revert`, planned, options)
+}
+
+async function print (
+  call: Call, name: string, key: string | undefined, result: Result, options: Options
+): Promise<void> {
+  const { url, dryRun, json } = options
+  const { text, answer, isShown } = result
+  const { changes, from, notes = [] } = answer
+  const reach = await readReach(url, dryRun ? changes : [])
+  if (!json && !isShown) printChanges(answer, reach, options)
+  printStaging(answer)
+  if (json) return void stdout.write(`${withReach(text.toString(), reach)}\n`)
+  const output = outputOf(options)
+  const total = count(changes.length, 'change')
+  if (changes.length === 0 && notes.length > 0) output.write(`Nothing was written, but the data may still differ from revision ${from}.\n`)
+  else if (changes.length === 0) output.write(`Nothing to do: the data is the same as at revision ${from}.\n`)
+  else if (dryRun) stdout.write(`Nothing was written. Without --dry-run, this command makes ${total}.\n`)
+  else {
+    const command = stdout.isTTY ? null : await otherCommand(call, name, key, result)
+    // Programs can read the revision from the sentence with --at, so a pipe gets this sentence wherever it is true.
+    const hint = stdout.isTTY || command !== null ? undoHint(answer.revision) : `To undo this, run the command with --at ${answer.previous}`
+    stdout.write(`${command === null ? '' : earlierStateLine(command)}Reverted to revision ${from} with ${total}. ${hint}\n`)
+  }
+}
+
+function printChanges (answer: Result['answer'], reach: Reach, options: Options): void {
+  const { at } = options
+  outputOf(options).write(answer.changes.map(describeChange).join('') + describeReach(reach))
+  printNotes(answer)
+  if (!('revision' in at) || Number(at.revision) === answer.from) return
+  printWarning(`revision ${at.revision} is part of an atomic write that ends at revision ${answer.from}, so this whole write stays. ` +
+    `To take it back too, run: changewell undo ${answer.from}`)
+}
+
+/** Tries each meaning of the name, because a deleted place cannot be looked up first. Returns null if none existed. */
+async function revertPlace (
+  send: StreamCall, meanings: PlaceName[], request: object, options: SubmitOptions
+): Promise<Result | null> {
+  for (const place of meanings) {
+    const content = JSON.stringify({ ...request, collection: place.collection })
+    const text = await unlessMissing(postWrite(send, `${tenantPath(place.tenant)}/revert`, content, options))
+    if (text !== null) return { place, text, answer: parseWithChanges(text) }
+  }
+  return null
+}
+
+/** Asks if the revert deletes data. Makes only the changes of the dry run. */
+async function revertAfterQuestion (
+  options: Options, post: (fields: object) => Promise<Result | null>
+): Promise<Result | null> {
+  for (let attempt = 1; ; attempt++) {
+    const preview = await post({ dryRun: true })
+    if (preview === null) return null
+    const { changes, from, plan } = preview.answer
+    const isShown = changes.some(isDeletion)
+    if (isShown) {
+      printChanges(preview.answer, await readReach(options.url, changes), options)
+      await confirm(`This deletes ${deletionsText(changes)}. Continue?`, 'the revert')
+    }
+    try {
+      const result = await post({ at: undefined, revision: from, plan })
+      return result === null ? null : { ...result, isShown }
+    } catch (error) {
+      const isOutdated = error instanceof RejectedError && error.code === 'PLAN_OUTDATED'
+      if (!isOutdated || isShown || attempt === attemptsMax) throw error
+    }
+  }
+}
+
+async function explainMissing (
+  call: Call, send: StreamCall, name: string, meanings: PlaceName[], at: Moment
+): Promise<string> {
+  const past = await findPastPlace(send, meanings, at)
+  if (past === null) return `at that time, there was no ${meanings.some(({ collection }) => collection === undefined) ? 'tenant or ' : ''}collection ${name}.`
+  const renamed = await findRenamed(call, past)
+  if (renamed !== null) return `the tenant ${past.tenant} was renamed to ${renamed}. Use its current name.`
+  return `the tenant that contained ${name} no longer exists under this name. Revert that tenant first.`
+}
+
+/** Returns the command that restores the earlier state, or null if the same command with another `--at` does. */
+async function otherCommand (
+  call: Call, name: string, key: string | undefined, { place, answer }: Result
+): Promise<string[] | null> {
+  const first = answer.changes[0]!
+  // An id has no depth. A tenant that is created again gets a new id.
+  const isId = first.type === 'tenant-create' && isDecimal(place.tenant)
+  if (isId ? await findRenamed(call, { ...place, tenantId: place.tenant }).catch(() => '') === null : createsPlace(first, place)) {
+    return [first.collection === undefined ? 'tenants' : 'collections', 'delete', nameOf(first.tenant, first.collection?.replaceAll('/', '%2F'))]
+  }
+  // At the previous revision, the name can refer to a newer tenant instead of the collection.
+  const find = (tenant: string): ReturnType<typeof findTenant> => findTenant(call, tenant).catch(() => null)
+  const isAmbiguous = place.collection !== undefined && key === undefined && await find(name) !== null
+  const parent = isAmbiguous ? await find(place.tenant) : null
+  return parent === null ? null : ['revert', parent.tenantId + name.slice(place.tenant.length), '--at', String(answer.previous)]
+}

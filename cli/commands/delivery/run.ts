@@ -1,0 +1,135 @@
+import { constants } from 'node:os'
+import { basename } from 'node:path'
+import { stderr } from 'node:process'
+import { InvalidArgumentError, Option, type Command } from 'commander'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { environmentWith } from '../../../app/config.ts'
+import { collectionArgument } from '../../options/arguments.ts'
+import { addNodeOptions } from '../../options/node-options.ts'
+import { durationOption } from '../../options/duration.ts'
+import { exitWith, stopSignals } from '../../processes/process-group.ts'
+import type { Target } from '../../api/target.ts'
+import { addWithholdOption } from '../../processes/withhold-credentials.ts'
+import { FailedInstances } from './failed-instances.ts'
+import { Fallback } from './fallback.ts'
+import { forwardSignals } from '../../processes/forward-signals.ts'
+import { exitLike, Program, type Exit } from '../../processes/program.ts'
+import { addSubscriptionOptions, ringChoiceOf, Subscription, type SubscriptionOptions } from './subscription.ts'
+import { Supervisor, type SupervisorOptions } from './supervisor.ts'
+import { openVariables, variablesOf } from './variables.ts'
+import { Opener } from '../../sealing/opener.ts'
+
+interface Options extends SubscriptionOptions, Omit<SupervisorOptions, 'opener'> {
+  /** In seconds. */
+  trialTime: number
+  restart?: true
+}
+
+export default function runCommand (command: Command): void {
+  addNodeOptions(command)
+    .description('Runs a program with the effective values of a collection as environment variables, and restarts it after a change. ' +
+      'Passes on signals and the exit code. While no node responds, the command starts from its copy.')
+    .usage('[options] <collection> -- <program> [arguments...]')
+    .addArgument(collectionArgument())
+    .argument('<program...>', 'The program and its arguments')
+    .addOption(new Option('--signal <name>', 'After a change, send this signal, such as HUP, instead of a restart. The variables stay the same, so the change is confirmed only with --confirm-signal.')
+      .argParser(parseSignal).conflicts('once'))
+    .option('--confirm-signal', 'Confirm a change if the program still runs --start-time after the signal. For a program that fetches its values itself.')
+    .option('--once', 'Ignore later changes')
+    .addOption(new Option('--restart', 'If the program fails with new values after --start-time, start it with the previous ones instead of exiting. ' +
+      'For a machine without a service manager.').conflicts('once'))
+    .addOption(new Option('--allow <name>', 'Accept a key that could take over the program, such as PATH. Repeat the option for several keys.')
+      .argParser((name, names: string[] = []) => [...names, name]))
+    .addOption(durationOption('--start-time <duration>', 'Values are confirmed when the program has run this long. If it fails sooner, it returns to the previous values.').default(1, '1s'))
+    .addOption(durationOption('--trial-time <duration>', 'If the program fails this soon with new values, its next start gets the previous values').default(600, '10m'))
+    .addOption(durationOption('--stop-timeout <duration>', 'Time between SIGTERM and SIGKILL in a restart').default(10, '10s'))
+  addWithholdOption(command)
+  addSubscriptionOptions(command, 'the name of the program')
+    .action(run)
+    .addHelpText('after', `
+A string becomes its text, and another value its JSON. Keys replace variables with the same name.
+
+Examples:
+  changewell run shop/env --restart -- node app.js
+  changewell run acme/production/env --withhold-credentials -- python app.py
+  changewell run acme/production/env --rings canary=5,early=25 -- python app.py
+  changewell run acme/production/env --once -- ./migrate.sh`)
+}
+
+function parseSignal (text: string): NodeJS.Signals {
+  const name = text.toUpperCase().replace(/^(SIG)?/, 'SIG')
+  if (name in constants.signals) return name as NodeJS.Signals
+  throw new InvalidArgumentError('Write the name of a signal, such as HUP or USR1.')
+}
+
+async function run (target: Target, words: string[], options: Options): Promise<void> {
+  if (options.confirmSignal && options.signal === undefined) throw new ExplainedError('--confirm-signal needs a signal. Add --signal HUP, for example.', 2)
+  if (options.restart && options.cache === false) throw new ExplainedError('--restart needs the previous values on disk. Remove --no-cache.', 2)
+  const name = basename(words[0]!).replace(/\p{Cc}/gu, '?').slice(0, 128) || 'run'
+  exitLike(await (options.once ? runOnce : supervise)(target, words, { ...options, name: options.name ?? name }))
+}
+
+/** Never uses earlier values: a job must not run twice, and no list of consumers would show it. */
+async function runOnce (target: Target, words: string[], options: Options & { name: string }): Promise<Exit> {
+  const opener = await Opener.of(target.collection, options)
+  const subscription = await exitOnSignal(Subscription.open(target, options, { name: options.name }))
+  const { values } = subscription.read()
+  await subscription.close()
+  const environment = environmentWith(await openVariables(variablesOf(values!, options.allow ?? []), opener))
+  let program: Program | undefined
+  forwardSignals(() => program)
+  return await (program = await Program.start(words, environment, { sharesTerminal: true })).ended
+}
+
+/** @param fallback that of the previous start, because it may have failed to store its blame on disk */
+async function supervise (
+  target: Target, words: string[], options: Options & { name: string }, fallback?: Fallback
+): Promise<Exit> {
+  const opener = await Opener.of(target.collection, options)
+  // The values of one ring must not be the fallback of another.
+  const source = { ...target, tenant: ringChoiceOf(target, options)?.own ?? target.tenant }
+  const failedInstances = new FailedInstances(options, source)
+  const instance = await failedInstances.take()
+  let subscription: Subscription
+  try {
+    // After a signal, a program would fetch the committed values.
+    const trials = options.signal && { trials: false as const }
+    const consumer = { name: options.name, ...instance && { instance }, ...trials }
+    subscription = await exitOnSignal(Subscription.open(target, options, consumer))
+  } catch (error) {
+    if (instance !== undefined) await failedInstances.add(instance)
+    throw error
+  }
+  let supervisor: Supervisor
+  let exit: Exit
+  try {
+    fallback ??= await Fallback.open(subscription.folder, [source, words], options.trialTime)
+    supervisor = new Supervisor(subscription, fallback, words, { ...options, opener })
+    const { exit: end, failure } = await supervisor.run()
+    if (failure !== undefined) {
+      await subscription.fail(failure.revision, failure.reason, fallback.lastGood?.revision)
+      await failedInstances.add(subscription.instance)
+    }
+    if (end instanceof Error) throw end
+    exit = end
+    if (failure === undefined) return exit
+    stderr.write(`changewell: ${failure.reason} with the values of ${failure.trial ? 'a trial' : `revision ${failure.revision}`}\n`)
+    // Without other values to return to, a restart would only repeat the failure.
+    if (!options.restart || !(failure.trial || fallback.hasBlame)) return exit
+  } finally {
+    await subscription.close()
+  }
+  if (!supervisor.release()) return exit
+  stderr.write(`changewell: starting ${words[0]} again\n`)
+  return await supervise(target, words, options, fallback)
+}
+
+/** The first process of a container would ignore the signals while it waits. */
+async function exitOnSignal<Result> (waiting: Promise<Result>): Promise<Result> {
+  for (const signal of stopSignals) process.on(signal, exitWith)
+  try {
+    return await waiting
+  } finally {
+    for (const signal of stopSignals) process.off(signal, exitWith)
+  }
+}

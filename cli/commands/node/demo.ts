@@ -1,0 +1,90 @@
+import { once } from 'node:events'
+import { stdout } from 'node:process'
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Command } from 'commander'
+import type { ConsumerList } from '../../../model/consumer.ts'
+import { openCall, type Call } from '../../api/call.ts'
+import { exitWith, stopSignals } from '../../processes/process-group.ts'
+import { createCompany, instances, introduction, serviceSource } from './demo/company.ts'
+import { Narrator } from './demo/narrator.ts'
+import { Sandbox } from './demo/sandbox.ts'
+
+const pollMs = 300
+
+export default function demo (command: Command): void {
+  command
+    .description('Runs a temporary node with an example company and real instances of its services. Make a bad change in the ' +
+      'console, and watch how the cluster takes it back. The demo ignores your settings and profiles. Ctrl-C deletes everything.')
+    .action(run)
+    .addHelpText('after', `
+Examples:
+  changewell demo`)
+}
+
+async function run (): Promise<void> {
+  const stop = new AbortController()
+  for (const signal of stopSignals) process.on(signal, () => stop.abort(signal))
+  // A closed terminal or pipe would otherwise end this process before it has cleaned up.
+  stdout.removeAllListeners('error').on('error', () => stop.abort('SIGHUP'))
+  const stopped = once(stop.signal, 'abort')
+  const sandbox = new Sandbox()
+  try {
+    await Promise.race([stopped, play(sandbox, stop.signal)])
+  } finally {
+    stop.abort()
+    await sandbox.remove()
+  }
+  // After the terminal is closed, the exit handlers of Node.js fail.
+  if (stop.signal.reason === 'SIGHUP') exitWith('SIGHUP')
+}
+
+/** Runs until the signal aborts. @throws ExplainedError if the node or an instance has ended */
+async function play (sandbox: Sandbox, signal: AbortSignal): Promise<void> {
+  stdout.write('Starting a temporary node and an example company. This takes a few seconds.\n')
+  const url = await startNode(sandbox)
+  const call = await openCall(url)
+  const narrator = new Narrator(url)
+
+  async function repeatUntil (isDone: () => Promise<boolean>): Promise<void> {
+    while (!await isDone()) await sleep(pollMs, undefined, { signal })
+  }
+
+  async function present (): Promise<void> {
+    await repeatUntil(() => call('GET', '/readyz').then(() => true, () => false))
+    await createCompany(call)
+    sandbox.write('service.js', serviceSource)
+    for (const { name, service, collection } of instances) {
+      // --restart is for a busy machine, where the service can crash after its start time.
+      const options = ['--url', url, '--name', service, '--instance', name, '--cache', name, '--restart']
+      sandbox.start(name, ['run', collection, ...options, '--', process.execPath, 'service.js'], {
+        onLine: (line) => narrator.hear(name, line),
+      })
+    }
+    await repeatUntil(() => areAllRunning(call))
+    stdout.write(introduction(url))
+    narrator.start()
+    await repeatUntil(() => narrator.tell().then(() => false))
+  }
+
+  await Promise.race([sandbox.failed, present()])
+}
+
+/** Resolves to the URL of the node. */
+function startNode (sandbox: Sandbox): Promise<string> {
+  const settings = {
+    CHANGEWELL_PORT: '0', CHANGEWELL_PEER_PORT: '0', CHANGEWELL_NODE_NAME: 'demo', CHANGEWELL_LOG_FORMAT: 'json',
+  }
+  return new Promise((resolve, reject) => {
+    sandbox.failed.catch(reject)
+    function onLine (line: string): void {
+      const url = /listening for clients at (http:[^"\s]+)/.exec(line)?.[1]
+      if (url !== undefined) resolve(url)
+    }
+    sandbox.start('the node', ['serve'], { settings, onLine })
+  })
+}
+
+async function areAllRunning (call: Call): Promise<boolean> {
+  const { body } = await call<ConsumerList>('GET', '/tenants/example/consumers?descendants=true')
+  return body.counts.current === instances.length
+}

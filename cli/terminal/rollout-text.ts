@@ -1,0 +1,45 @@
+/* Describes the progress of a rollout. */
+import type { RolloutDetails, RolloutProgram } from '../../presentation/responses.ts'
+import { escapeLine } from '../../lib/escape-controls.ts'
+import { countsOf, countsText, failuresFirst, programText } from '../../presentation/rollout-progress.ts'
+import { table } from './table.ts'
+
+type Stage = RolloutDetails['stages'][number]
+
+const programsMax = 40
+const instancesMax = 4
+
+/** Returns the stage that waits for its consumers, or bakes. An aborted rollout keeps its last one. */
+export function currentStage<Each extends Pick<Stage, 'state'>> (stages: Each[]): Each | undefined {
+  return stages.find(({ state }) => state === 'confirming' || state === 'baking')
+}
+
+/** Returns a text such as `3 current, 1 late`. */
+export function consumersText ({ consumers }: Stage): string {
+  const present = Object.entries(consumers).filter(([, number]) => number > 0)
+  return present.map(([state, number]) => `${number} ${state}`).join(', ') || 'none'
+}
+
+/** Returns a table with the instances of each program by state. */
+export function programsTable (programs: RolloutProgram[]): string {
+  const shown = failuresFirst(programs)
+  const rest = programs.length > programsMax ? shown.splice(programsMax - 1) : []
+  const rows = shown.map((each) => [programText(each), countsText(each.counts), pickedText(each)])
+  if (rest.length > 0) rows.push([`${rest.length} more programs`, countsText(countsOf(rest)), 'to see all, add --json'])
+  return table([['PROGRAM', 'INSTANCES', 'PICKED'], ...rows])
+}
+
+/** Returns a text such as `web-2 (rejected), web-1 and 3 more`. */
+function pickedText ({ instances, counts }: RolloutProgram): string {
+  const states = ['rejected', 'ended', 'picked', 'trying'] as const
+  const names = states.flatMap((state) => instances.filter((each) => each.state === state))
+    .slice(0, instancesMax).map(({ instance, state }) => state === 'trying' ? instance : `${instance} (${state})`)
+  const omitted = states.reduce((sum, state) => sum + counts[state], 0) - names.length
+  return names.join(', ') + (omitted > 0 && names.length > 0 ? ` and ${omitted} more` : '')
+}
+
+/** Returns a line such as `stage-passed 5%` or `aborted by corp:ann: too slow`. */
+export function eventText ({ type, ring, identity, reason }: RolloutDetails['events'][number]): string {
+  const words = [type, ring, identity && `by ${identity}`].filter((word) => word !== undefined).join(' ')
+  return escapeLine(reason === undefined ? words : `${words}: ${reason}`)
+}

@@ -1,0 +1,102 @@
+/* Asks Git which commit a folder has. Works in a shallow clone. */
+import { spawnSync } from 'node:child_process'
+import { realpathSync } from 'node:fs'
+import { join, sep } from 'node:path'
+import { shortList } from '../../lib/amounts.ts'
+import { escapeLine } from '../../lib/escape-controls.ts'
+import { ExplainedError } from '../../lib/explained-error.ts'
+import { isCommitUrl } from '../../model/commit.ts'
+import { validateMessage } from '../../model/names.ts'
+import { environmentWith } from '../../app/config.ts'
+import type { Folder } from './read-folder.ts'
+
+export interface Checkout {
+  path: string
+  id: string
+  /** The committer date, in seconds since 1970. */
+  seconds: number
+  /** The nearest ones that the clone knows. */
+  ancestors: string[]
+  /** The host and the path of the remote `origin`, or its local path. Empty without a remote. */
+  repository: string
+  url: string | undefined
+  /** Undefined if it cannot be the message of a change. */
+  subject: string | undefined
+}
+
+export const ancestorsMax = 200
+
+/** @throws ExplainedError if the folder is not in a repository with a commit */
+export function readCheckout (path: string): Checkout {
+  const [id, ...listed] = output(path, 'rev-list', `--max-count=${ancestorsMax}`, 'HEAD', '--').trim().split('\n')
+  // The object also names the parents that a shallow clone lacks.
+  const [head, message = ''] = output(path, 'cat-file', 'commit', id!).split('\n\n')
+  const parents = [...head!.matchAll(/^parent (\w+)$/gm)].map(([, parent]) => parent!)
+  const seconds = Number(/^committer .* (\d+) \S+$/m.exec(head!)?.[1] ?? 0)
+  const subject = [...message.split('\n')[0]!.replace(/[\s\p{Cc}]+/gu, ' ').trim()].slice(0, 250).join('')
+  const origin = git(path, 'config', '--get', 'remote.origin.url').stdout.trim()
+  const page = pageOf(origin)
+  const url = page && `${page.href}/commit/${id}`
+  return {
+    path,
+    id: id!,
+    seconds,
+    ancestors: [...new Set([...parents, ...listed])],
+    repository: page ? `${page.hostname}${page.pathname}`.toLowerCase() : origin,
+    url: url && isCommitUrl(url) ? url : undefined,
+    subject: validateMessage(subject) === null ? subject : undefined,
+  }
+}
+
+/** Returns the probable web page of a remote, without its credentials. */
+function pageOf (remote: string): URL | null {
+  const text = remote.includes('://') ? remote : remote.replace(/^([^/:]+):\/?/, 'ssh://$1/')
+  if (!URL.canParse(text)) return null
+  const { protocol, host, hostname, pathname, origin } = new URL(text)
+  const page = `${protocol.startsWith('http') ? origin : `https://${hostname}`}${pathname.replace(/(\.git)?\/*$/, '')}`
+  return host !== '' && URL.canParse(page) ? new URL(page) : null
+}
+
+/** Returns false also if the clone lacks one of the commits. */
+export function isAncestor ({ path }: Checkout, earlier: string, later: string): boolean {
+  return git(path, 'merge-base', '--is-ancestor', earlier, later).status === 0
+}
+
+/** Returns true if the clone has the whole history of its commit. */
+export function hasHistory ({ path }: Checkout): boolean {
+  return output(path, 'rev-parse', '--is-shallow-repository').trim() === 'false'
+}
+
+/** Returns a sentence about the files in which a folder differs from its commit, or null. */
+export function uncommittedDoubt ({ path, ignored, sources }: Folder): string | null {
+  const list = (...args: string[]): string[] => output(path, ...args).split('\0').slice(0, -1)
+  const changed = list('diff', '--name-only', '--no-renames', '--relative', '--ignore-submodules=untracked', '-z', 'HEAD', '--', '.')
+  // ? is not tracked, and S is left out of a sparse checkout.
+  const others = list('ls-files', '-t', '--cached', '--others', '-z').filter((line) => /^[?S] /.test(line)).map((line) => line.slice(2))
+  const unread = new Set(ignored)
+  const files = [...changed, ...others].filter((name) => !/(^|\/)\./.test(name))
+    .map((name) => join(path, name)).filter((file) => !unread.has(file))
+  const top = realpathSync(path)
+  const read = [...sources.values()].flatMap(({ files, settings }) => [...files.values(), settings ?? []].flat())
+  const isOutside = (file: string): boolean => !(file + sep).startsWith(top + sep)
+  const targets = new Set(read.map((file) => realpathSync(file.path)).filter(isOutside))
+  for (const target of targets) {
+    const { status, stdout } = git(path, '--literal-pathspecs', 'status', '--porcelain', '--ignored', '--', target)
+    if (status !== 0 || stdout !== '') files.push(target)
+  }
+  return files.length === 0 ? null : escapeLine(`the folder differs from its commit in ${shortList(files)}`)
+}
+
+function output (path: string, ...args: string[]): string {
+  const { status, stdout, stderr } = git(path, ...args)
+  if (status === 0) return stdout
+  throw new ExplainedError(`--git needs a folder in a Git repository with a commit. Nothing was written. For ${escapeLine(path)}, ` +
+    `Git says:\n${stderr.trim().split('\n').map(escapeLine).join('\n')}`)
+}
+
+function git (path: string, ...args: string[]): { status: number | null, stdout: string, stderr: string } {
+  const env = environmentWith([['GIT_OPTIONAL_LOCKS', '0'], ['GIT_NO_LAZY_FETCH', '1']])
+  const result = spawnSync('git', ['-C', path, '-c', 'core.fileMode=false', ...args], { env, encoding: 'utf8', maxBuffer: Infinity })
+  if (result.error === undefined) return result
+  throw new ExplainedError(`cannot start git (${(result.error as NodeJS.ErrnoException).code}), which --git needs. Nothing was written. Install Git.`)
+}
