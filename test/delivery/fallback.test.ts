@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'tap'
-import { Fallback, type Values } from '../../cli/commands/delivery/fallback.ts'
+import { Fallback, type Values } from '../../cli/commands/agent/fallback.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 

@@ -4,9 +4,9 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { test, type Test } from 'tap'
-import type { Destination, Files } from '../../cli/commands/delivery/destination.ts'
-import { SyncedFile } from '../../cli/commands/delivery/synced-file.ts'
-import { SyncedFolder } from '../../cli/commands/delivery/synced-folder.ts'
+import type { Destination, Files } from '../../cli/commands/agent/destination.ts'
+import { SyncedFile } from '../../cli/commands/agent/synced-file.ts'
+import { SyncedFolder } from '../../cli/commands/agent/synced-folder.ts'
 import { writeFiles } from '../../cli/files/write-files.ts'
 import { tempDir } from '../support/temp-dir.ts'
 

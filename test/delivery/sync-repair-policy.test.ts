@@ -1,5 +1,5 @@
 import { test } from 'tap'
-import { RepairPolicy } from '../../cli/commands/delivery/repair-policy.ts'
+import { RepairPolicy } from '../../cli/commands/agent/repair-policy.ts'
 
 /** Returns the responses to changes at a fixed interval, after a write that has run `--exec`. */
 function responses (policy: RepairPolicy, count: number, intervalMs: number, keepsAllWords: boolean): string[] {

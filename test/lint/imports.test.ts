@@ -17,7 +17,7 @@ test('refuses each kind of import from a higher layer', async (t) => {
     ['plugins/writes/new.ts', "export * from '../api/tenants.ts'"],
     ['app/new.ts', "import '../cli/api/call.ts'"],
     ['cli/commands/data/new.ts', "import './put.ts'"],
-    ['cli/commands/data/new.ts', "import '../delivery/subscription.ts'"],
+    ['cli/commands/data/new.ts', "import '../agent/subscription.ts'"],
     ['cli/commands/data/new.ts', "import '../../../storage/rows/keys.ts'"],
     ['cli/commands/data/new.ts', "import '../../../app/server.ts'"],
     ['cli/api/new.ts', "import '../transfer/apply.ts'"],
