@@ -4,7 +4,7 @@ import type { FastifyInstance, RouteShorthandOptions } from 'fastify'
 
 const name = 'changewell.mjs'
 
-/** The output of build-command.js. It does not exist if the node runs from its TypeScript sources. */
+/** The output of tools/build-command.js. It does not exist if the node runs from its TypeScript sources. */
 const path = new URL(`../../${name}`, import.meta.url)
 
 /** Serves the command as one file, and its checksum in the format of `sha256sum`. */

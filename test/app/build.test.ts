@@ -7,7 +7,7 @@ import { tempDir } from '../support/temp-dir.ts'
 
 test('compiles only after a change, and removes the output of deleted source files', async (t) => {
   const directory = tempDir(t)
-  for (const file of ['build.js', 'build-command.js', 'package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json']) {
+  for (const file of ['tools/build.js', 'tools/build-command.js', 'package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json']) {
     cpSync(join(project, file), join(directory, file))
   }
   cpSync(join(project, 'console'), join(directory, 'console'), { recursive: true })
@@ -19,7 +19,7 @@ test('compiles only after a change, and removes the output of deleted source fil
   const source = (name: string): string => join(directory, 'lib', `${name}.ts`)
   const output = (name: string): string => join(directory, 'dist/lib', `${name}.js`)
   const build = (): { status: number | null, isCompiled: boolean } => {
-    const { status, stderr } = spawnSync(process.execPath, ['build.js'], { cwd: directory, encoding: 'utf8' })
+    const { status, stderr } = spawnSync(process.execPath, ['tools/build.js'], { cwd: directory, encoding: 'utf8' })
     return { status, isCompiled: /^Compiling Changewell\./.test(stderr) }
   }
 

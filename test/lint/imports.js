@@ -71,7 +71,7 @@ const layers = {
   'lib/disk/': ['lib/'],
   'lib/': [],
   'clients/node/src/': [],
-  'release/': ['lib/'],
+  'tools/release/': ['lib/'],
   'console/': ['console/', 'presentation/', ...base],
   'console/pages/': ['console/parts/', 'console/api/', 'presentation/', ...base],
   'console/parts/': ['console/api/', 'presentation/', ...base],

@@ -5,9 +5,9 @@ import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'tap'
 import { version } from '../../app/version.ts'
-import { goModuleOf } from '../../release/add-address.ts'
-import { readOptions } from '../../release/options.ts'
-import { versionChanges } from '../../release/version-changes.ts'
+import { goModuleOf } from '../../tools/release/add-address.ts'
+import { readOptions } from '../../tools/release/options.ts'
+import { versionChanges } from '../../tools/release/version-changes.ts'
 import { project } from '../support/project.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -51,7 +51,7 @@ test('deletes its copy of the project after Ctrl-C', async (t) => {
   // The first tool that finds the folder of the copy interrupts the process group, as a terminal does.
   const script = '#!/bin/sh\nif [ -d "$TMPDIR"/changewell-release-* ]; then kill -INT 0; fi\n'
   for (const tool of ['git', 'helm', 'mvn', 'npm', 'python3']) writeFileSync(join(folder, tool), script, { mode: 0o755 })
-  const args = ['--import=tsx', 'release/index.ts', version, '--repository', repository, '--out', join(folder, 'out')]
+  const args = ['--import=tsx', 'tools/release/index.ts', version, '--repository', repository, '--out', join(folder, 'out')]
   const env = { PATH: `${folder}:${process.env.PATH}`, TMPDIR: folder }
   const child = spawn(process.execPath, args, { cwd: project, env, detached: true, stdio: 'ignore' })
   t.strictSame(await once(child, 'exit'), [null, 'SIGINT'])

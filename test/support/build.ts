@@ -127,7 +127,7 @@ function compile (directory: string, source = project): void {
   })
   if (!isMeasured) cachedBundle('kubernetes.cjs', { entryPoints: [kubernetes], minifyWhitespace: true })
   copyFileSync(join(project, loader), join(directory, 'app/load-bundle.cjs'))
-  execFileSync(process.execPath, ['build-command.js', join(directory, 'changewell.mjs')], { cwd: project })
+  execFileSync(process.execPath, ['tools/build-command.js', join(directory, 'changewell.mjs')], { cwd: project })
   // changewell.mjs has no source maps for the coverage report.
   const contents = `import { usesPackage } from './uses-package.ts'
     if (${isMeasured} || usesPackage(process.argv.slice(2))) require('./load-bundle.cjs').loadBundle('program.cjs').main()
@@ -142,7 +142,7 @@ function compile (directory: string, source = project): void {
 
 function programFiles (): string[] {
   const { include } = JSON.parse(readFileSync(join(project, 'tsconfig.build.json'), 'utf8')) as { include: string[] }
-  const settings = ['tsconfig.json', 'tsconfig.build.json', 'package-lock.json', 'build-command.js']
+  const settings = ['tsconfig.json', 'tsconfig.build.json', 'package-lock.json', 'tools/build-command.js']
   return ['test/support/build.ts', loader, ...settings, ...include.flatMap(filesIn)]
 }
 

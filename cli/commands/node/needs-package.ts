@@ -1,4 +1,4 @@
-/* In changewell.mjs, this module replaces those that need RocksDB. See build-command.js. */
+/* In changewell.mjs, this module replaces those that need RocksDB. See tools/build-command.js. */
 import type { Command } from 'commander'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 

@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { buildSync } from 'esbuild'
-import { buildConsole } from './console/build.js'
+import { buildConsole } from '../console/build.js'
 
 /** This file contains the hash of the sources. It exists only after a complete build, because it is written last. */
 const record = 'dist/.sources'
@@ -15,7 +15,7 @@ const record = 'dist/.sources'
 const hash = createHash('sha256')
 const { include } = JSON.parse(readFileSync('tsconfig.build.json', 'utf8'))
 const sources = include.flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
-const settings = ['tsconfig.json', 'tsconfig.build.json', 'package-lock.json', 'build-command.js']
+const settings = ['tsconfig.json', 'tsconfig.build.json', 'package-lock.json', 'tools/build-command.js']
 for (const path of [...settings, ...sources.sort()]) {
   if (statSync(path).isFile()) hash.update(`${path}\0`).update(readFileSync(path)).update('\0')
 }
@@ -28,7 +28,7 @@ if (!existsSync(record) || readFileSync(record, 'utf8') !== digest) {
   try {
     execFileSync(process.execPath, ['node_modules/@typescript/native/bin/tsc', '-p', 'tsconfig.build.json'], { stdio: 'inherit' })
     bundleTypeBox()
-    execFileSync(process.execPath, ['build-command.js', 'dist/changewell.mjs'], { stdio: 'inherit' })
+    execFileSync(process.execPath, ['tools/build-command.js', 'dist/changewell.mjs'], { stdio: 'inherit' })
     writeFileSync(record, digest)
   } catch {
     // The compiler has already printed its errors.

@@ -1,7 +1,7 @@
 import { accessSync, constants, existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { ExplainedError } from '../lib/explained-error.ts'
+import { ExplainedError } from '../../lib/explained-error.ts'
 
 export interface Options {
   version: string

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { ExplainedError } from '../lib/explained-error.ts'
+import { ExplainedError } from '../../lib/explained-error.ts'
 import { trackedFiles } from './run.ts'
 
 /* Each pattern matches the text before a version. */
@@ -36,7 +36,7 @@ export function versionChanges (checkout: string, version: string): Map<string, 
     const pattern = new RegExp(`(${starts.map(({ source }) => source).join('|')})\\d+\\.\\d+\\.\\d+`, 'gm')
     const text = readFileSync(join(checkout, path), 'utf8')
     if (path in manifests && text.search(pattern) === -1) {
-      throw new ExplainedError(`cannot find the version in ${path}. Update its pattern in release/version-changes.ts.`)
+      throw new ExplainedError(`cannot find the version in ${path}. Update its pattern in tools/release/version-changes.ts.`)
     }
     const changed = text.replace(pattern, (_, start: string) => start + version)
     if (changed !== text) changes.set(path, changed)

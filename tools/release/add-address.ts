@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { ExplainedError } from '../lib/explained-error.ts'
+import { ExplainedError } from '../../lib/explained-error.ts'
 import type { Options } from './options.ts'
 
 /** Writes the address of the repository, and the name of the image, into the manifests of a copy of the project. */
@@ -8,7 +8,7 @@ export function addAddress (source: string, options: Options): void {
   const { repository, image } = options
   function edit (path: string, pattern: RegExp, replacement: string): void {
     const text = readFileSync(join(source, path), 'utf8')
-    if (!pattern.test(text)) throw new ExplainedError(`cannot add the address to ${path}. Update its pattern in release/add-address.ts.`)
+    if (!pattern.test(text)) throw new ExplainedError(`cannot add the address to ${path}. Update its pattern in tools/release/add-address.ts.`)
     writeFileSync(join(source, path), text.replace(pattern, replacement))
   }
   for (const path of ['package.json', 'clients/node/package.json']) {

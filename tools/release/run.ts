@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { ExplainedError } from '../lib/explained-error.ts'
+import { ExplainedError } from '../../lib/explained-error.ts'
 
 /**
  * Runs a program, and returns its standard output.

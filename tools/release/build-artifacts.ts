@@ -65,7 +65,7 @@ function buildJars (source: string, out: string, version: string): void {
 }
 
 function buildNpmPackages (source: string, out: string): void {
-  // The first command installs the locked dependencies, and builds the program: see prepare.js.
+  // The first command installs the locked dependencies, and builds the program: see tools/prepare.js.
   for (const folder of ['.', './clients/node']) run(source, 'npm', 'pack', folder, '--ignore-scripts=false', '--pack-destination', out)
   copyFileSync(join(source, 'dist/changewell.mjs'), join(out, 'changewell.mjs'))
 }

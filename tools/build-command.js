@@ -2,7 +2,7 @@
  * Packs the commands that call a node into one file without native code. Each module is a comment in this file, so a
  * command parses only the modules that it uses. See docs/decisions/0170-the-command-is-one-file.md.
  *
- * Usage: node build-command.js FILE
+ * Usage: node tools/build-command.js FILE
  */
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, extname, join, resolve } from 'node:path'
