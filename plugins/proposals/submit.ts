@@ -17,7 +17,7 @@ import { planRollout } from './stages.ts'
 import { operationOf } from './step-writes.ts'
 import type { WriteRequest } from '../writes/index.ts'
 import { describeAuthor } from './author.ts'
-import { forecastFor, type ShownForecast } from './trials/forecast.ts'
+import { forecastFor, type ShownForecast } from '../trials/forecast.ts'
 import { assertScope } from './permitted.ts'
 
 /** The fields of a request that turn its write into a proposal or a rollout. */

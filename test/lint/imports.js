@@ -47,7 +47,7 @@ const layers = {
   'app/': ['app/config.ts', 'app/read-settings.ts', 'app/version.ts', 'plugins/', 'discovery/', 'storage/', ...base],
   'plugins/api/': ['plugins/', '!plugins/console/', 'discovery/', 'storage/', ...base],
   'plugins/console/': base,
-  'plugins/proposals/rollouts/': aboveServices,
+  'plugins/rollouts/': aboveServices,
   'plugins/retention/': aboveServices,
   'plugins/': ['plugins/http/', 'plugins/connections/', 'plugins/raft/core/', 'discovery/', 'storage/', ...base],
   'plugins/raft/core/': [],

@@ -26,7 +26,7 @@ test('refuses each kind of import from a higher layer', async (t) => {
     ['model/new.ts', "import '../lib/disk/directory.ts'"],
     ['model/new.ts', "import 'node:fs'"],
     ['model/new.ts', "import 'yaml'"],
-    ['plugins/proposals/new.ts', "import './rollouts/run.ts'"],
+    ['plugins/proposals/new.ts', "import '../rollouts/index.ts'"],
     ['plugins/raft/new.ts', "import '../retention/index.ts'"],
     ['lib/new.ts', "import '../model/names.ts'"],
     ['formats/new.ts', "import '../storage/rows/keys.ts'"],

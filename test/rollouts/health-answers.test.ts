@@ -1,5 +1,5 @@
 import t from 'tap'
-import { callHealthCheck, type Health } from '../../plugins/proposals/rollouts/health-check.ts'
+import { callHealthCheck, type Health } from '../../plugins/rollouts/health-check.ts'
 import { matches } from '../support/matches.ts'
 import { startEndpoint } from './endpoint.ts'
 

@@ -1,7 +1,7 @@
 import t from 'tap'
 import type { HealthCheck } from '../../model/rollout.ts'
-import { callHealthCheck, namesInstances } from '../../plugins/proposals/rollouts/health-check.ts'
-import { healthRequests } from '../../plugins/proposals/rollouts/health-urls.ts'
+import { callHealthCheck, namesInstances } from '../../plugins/rollouts/health-check.ts'
+import { healthRequests } from '../../plugins/rollouts/health-urls.ts'
 import { startEndpoint } from './endpoint.ts'
 
 type Programs = Record<string, string[]>

@@ -3,8 +3,8 @@ import type { Static, TypeBoxTypeProvider } from '@fastify/type-provider-typebox
 import { Type } from '../../../lib/schema-type.ts'
 import type { HealthCheck, HealthTarget } from '../../../model/rollout.ts'
 import { problems } from '../../http/route-schemas.ts'
-import { ask, noResult, type Answer } from '../../proposals/rollouts/health-check.ts'
-import { healthRequests, PlaceholderError } from '../../proposals/rollouts/health-urls.ts'
+import { ask, noResult, type Answer } from '../../rollouts/health-check.ts'
+import { healthRequests, PlaceholderError } from '../../rollouts/health-urls.ts'
 import { checkHealthCheck, healthCheck } from './rollout-settings.ts'
 
 const errorLengthMax = 200

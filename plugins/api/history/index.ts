@@ -20,7 +20,7 @@ import {
 } from '../../http/route-schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
 import { isSubmission } from '../../proposals/submit.ts'
-import { deletesLeftover } from '../../proposals/rollouts/leftovers.ts'
+import { deletesLeftover } from '../../rollouts/leftovers.ts'
 import { runPlan } from '../../writes/run-plan.ts'
 import { pastQuery, pastRevisionOf } from '../past-revision.ts'
 import { plannedChange, planNotes, rejectIdempotencyKey, sendPlan } from '../planned-write.ts'

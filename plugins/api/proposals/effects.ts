@@ -18,7 +18,7 @@ import { checksOf, readViolationNotes } from '../../proposals/checks.ts'
 import { detailOf } from '../../proposals/problem-detail.ts'
 import { Permitted } from '../../proposals/permitted.ts'
 import { finalWrite } from '../../proposals/step-writes.ts'
-import { forecastFor } from '../../proposals/trials/forecast.ts'
+import { forecastFor } from '../../trials/forecast.ts'
 import { list } from '../consumers/index.ts'
 import { forecast, gaps, idParams } from './schemas.ts'
 

@@ -7,8 +7,8 @@ import { isWithin } from '../../../model/names.ts'
 import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
 import { instanceStates, programsListedMax, type InstanceState } from '../../../model/trial.ts'
 import { scopeOf } from '../../consumers/inquiries.ts'
-import { ringStagesOf } from '../../proposals/rollouts/queries.ts'
-import { byName, instancesOf, type Instance } from '../../proposals/trials/forecast.ts'
+import { ringStagesOf } from '../../rollouts/queries.ts'
+import { byName, instancesOf, type Instance } from '../../trials/forecast.ts'
 import { instancesListedMax, type proposal, type rolloutDetails } from './schemas.ts'
 
 type Progress = Pick<Static<typeof rolloutDetails>, 'stages' | 'programs' | 'gaps'>

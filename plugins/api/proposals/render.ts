@@ -12,7 +12,7 @@ import { pauseCauseOf } from '../../proposals/causes.ts'
 import { expiryOf } from '../../proposals/keeper.ts'
 import { Permitted } from '../../proposals/permitted.ts'
 import type { Submitted } from '../../proposals/submit.ts'
-import { progressStoreMs } from '../../proposals/rollouts/bake.ts'
+import { progressStoreMs } from '../../rollouts/bake.ts'
 import { stagedChanges } from '../../proposals/stages.ts'
 import type { proposal, submitted } from './schemas.ts'
 

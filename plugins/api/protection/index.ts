@@ -12,7 +12,7 @@ import { visibleGuards } from '../../auth/visibility/visible-guards.ts'
 import { checkFault, rejectConditions } from '../../http/checks.ts'
 import { consistencyQuery, problems, tenantParams } from '../../http/route-schemas.ts'
 import { isVisible } from '../../proposals/permitted.ts'
-import { findFrozenRollouts, pauseForFreeze } from '../../proposals/rollouts/frozen.ts'
+import { findFrozenRollouts, pauseForFreeze } from '../../rollouts/frozen.ts'
 import { checkStages } from '../../proposals/stages.ts'
 import { frozen, guardList, newFreeze, newProtection, protection, unfrozen, unprotected } from './schemas.ts'
 

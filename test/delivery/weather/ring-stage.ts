@@ -1,7 +1,7 @@
 /* One stage in a ring, where all processes get the change at once. */
 import { rolloutLimits } from '../../../model/rollout.ts'
 import type { Habit } from '../../../model/verdict/types.ts'
-import { Patience } from '../../../plugins/proposals/rollouts/patience.ts'
+import { Patience } from '../../../plugins/rollouts/patience.ts'
 import { Random } from '../../support/random.ts'
 import { Cluster } from './cluster.ts'
 import type { Harm } from './fleet.ts'

@@ -1,7 +1,7 @@
 import type { Mutant } from './mutant.ts'
 
-const run = 'plugins/proposals/rollouts/run.ts'
-const watch = 'plugins/proposals/rollouts/last-write.ts'
+const run = 'plugins/rollouts/run.ts'
+const watch = 'plugins/rollouts/last-write.ts'
 const step = 'storage/apply/proposal-step.ts'
 
 /** Bugs in rollouts. */
@@ -48,7 +48,7 @@ export const rolloutMutants: readonly Mutant[] = [
   {
     name: 'the pause of a rollout counts as baking',
     mistake: 27,
-    edits: [{ file: 'plugins/proposals/rollouts/bake.ts', find: 'this.#healthyAt = null', replace: '' }],
+    edits: [{ file: 'plugins/rollouts/bake.ts', find: 'this.#healthyAt = null', replace: '' }],
     seed: 244,
     invariant: 'full baking time',
   },

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts'
 
-const run = 'plugins/proposals/rollouts/run.ts'
+const run = 'plugins/rollouts/run.ts'
 const step = 'storage/apply/proposal-step.ts'
 
 /** Bugs in trials. A trial that reaches the disk is in test/delivery/model/copy-on-disk.test.ts. */
@@ -18,7 +18,7 @@ export const trialMutants: readonly Mutant[] = [
   {
     name: 'the confirmation of an earlier trial counts',
     mistake: 28,
-    edits: [{ file: 'plugins/proposals/trials/trial-view.ts', find: 'partsOf(trial).includes(this.part!)', replace: 'trial !== undefined' }],
+    edits: [{ file: 'plugins/trials/trial-view.ts', find: 'partsOf(trial).includes(this.part!)', replace: 'trial !== undefined' }],
     seed: 305,
     invariant: 'confirmed waves',
   },
@@ -32,7 +32,7 @@ export const trialMutants: readonly Mutant[] = [
   {
     name: 'a trial ignores a later override',
     mistake: 29,
-    edits: [{ file: 'plugins/proposals/trials/effects.ts', find: 'if (effect.learn(change))', replace: 'if (false)' }],
+    edits: [{ file: 'plugins/trials/effects.ts', find: 'if (effect.learn(change))', replace: 'if (false)' }],
     seed: 107,
     invariant: 'readable differences',
   },
@@ -41,7 +41,7 @@ export const trialMutants: readonly Mutant[] = [
     mistake: 29,
     edits: [
       { file: step, find: 'trial?.steps !== record.rollout!.trial?.steps', replace: '!trial !== !record.rollout.trial' },
-      { file: 'plugins/proposals/trials/delivery.ts', find: 'isDue: () => {', replace: 'isDue: () => { this.#readTrials()' },
+      { file: 'plugins/trials/delivery.ts', find: 'isDue: () => {', replace: 'isDue: () => { this.#readTrials()' },
     ],
     seed: 17,
     invariant: 'fresh revision',

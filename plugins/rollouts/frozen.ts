@@ -1,13 +1,13 @@
 /* Finds the rollouts that a freeze holds. */
-import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
-import { freezeText, type Freeze } from '../../../model/protection.ts'
-import type { Database } from '../../../storage/database/database.ts'
-import { readProposalContent } from '../../../storage/read/proposals.ts'
-import { asOfNow, Guards } from '../../../storage/rows/guards.ts'
-import { pauseCauseOf } from '../causes.ts'
-import type { LeaderContext } from '../keeper.ts'
-import { areRelated } from '../other-rollouts.ts'
-import { assertApplied, operationOf, stepWrite } from '../step-writes.ts'
+import { isRolling, type ProposalRecord } from '../../model/proposal-record.ts'
+import { freezeText, type Freeze } from '../../model/protection.ts'
+import type { Database } from '../../storage/database/database.ts'
+import { readProposalContent } from '../../storage/read/proposals.ts'
+import { asOfNow, Guards } from '../../storage/rows/guards.ts'
+import { pauseCauseOf } from '../proposals/causes.ts'
+import type { LeaderContext } from '../proposals/keeper.ts'
+import { areRelated } from '../proposals/other-rollouts.ts'
+import { assertApplied, operationOf, stepWrite } from '../proposals/step-writes.ts'
 import { pauseFor } from './next-step.ts'
 
 /** Returns a freeze that would refuse the last write of a rollout. */

@@ -1,8 +1,8 @@
-import type { Trial } from '../../../model/trial.ts'
-import type { Database } from '../../../storage/database/database.ts'
-import { scopeOf, type Scope } from '../../consumers/inquiries.ts'
-import type { Member, Members } from '../../consumers/members.ts'
-import { groupBy } from '../../../lib/group-by.ts'
+import type { Trial } from '../../model/trial.ts'
+import type { Database } from '../../storage/database/database.ts'
+import { scopeOf, type Scope } from '../consumers/inquiries.ts'
+import type { Member, Members } from '../consumers/members.ts'
+import { groupBy } from '../../lib/group-by.ts'
 import type { Effect } from './effects.ts'
 import { TrialView } from './trial-view.ts'
 

@@ -1,9 +1,9 @@
 /* Relates a rollout to the others that run at the same time. */
-import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
-import { hasStarted, type Stage } from '../../../model/rollout.ts'
-import type { Database } from '../../../storage/database/database.ts'
-import type { Proposals } from '../../../storage/rows/proposals.ts'
-import { areRelated } from '../other-rollouts.ts'
+import { isRolling, type ProposalRecord } from '../../model/proposal-record.ts'
+import { hasStarted, type Stage } from '../../model/rollout.ts'
+import type { Database } from '../../storage/database/database.ts'
+import type { Proposals } from '../../storage/rows/proposals.ts'
+import { areRelated } from '../proposals/other-rollouts.ts'
 
 /** A rollout waits at most this long for another one, which can belong to another team. */
 const waitMsMax = 3_600_000

@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events'
 import { get as httpGet, type IncomingMessage } from 'node:http'
 import { get as httpsGet } from 'node:https'
-import { withDeadline } from '../../../discovery/deadline.ts'
-import { serialLookupWithoutTimeout } from '../../../discovery/names.ts'
-import type { HealthCheck, HealthTarget } from '../../../model/rollout.ts'
+import { withDeadline } from '../../discovery/deadline.ts'
+import { serialLookupWithoutTimeout } from '../../discovery/names.ts'
+import type { HealthCheck, HealthTarget } from '../../model/rollout.ts'
 import { healthRequests, PlaceholderError, type HealthRequest } from './health-urls.ts'
 
 export { namesInstances } from './health-urls.ts'

@@ -1,7 +1,7 @@
 /* Determines which values of a stage reach a running program. */
-import { count } from '../../../lib/amounts.ts'
-import type { Consumer } from '../../../model/consumer.ts'
-import type { Overrides } from '../stages.ts'
+import { count } from '../../lib/amounts.ts'
+import type { Consumer } from '../../model/consumer.ts'
+import type { Overrides } from '../proposals/stages.ts'
 
 export interface Coverage {
   hasReader: boolean

@@ -1,6 +1,6 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
-import type { ProposalContent, ProposalRecord } from '../../../model/proposal-record.ts'
+import type { ProposalContent, ProposalRecord } from '../../model/proposal-record.ts'
 import { TrialDelivery } from './delivery.ts'
 import { Effect, Effects } from './effects.ts'
 import { viewOf } from './reached.ts'

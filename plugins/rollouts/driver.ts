@@ -1,8 +1,8 @@
-import { isRolling, isWatched, type ProposalRecord } from '../../../model/proposal-record.ts'
-import { Rounds } from '../rounds.ts'
+import { isRolling, isWatched, type ProposalRecord } from '../../model/proposal-record.ts'
+import { Rounds } from '../proposals/rounds.ts'
 import { LastWriteWatch } from './last-write.ts'
 import { RolloutRun, type RolloutContext } from './run.ts'
-import { currentStageOf } from '../stages.ts'
+import { currentStageOf } from '../proposals/stages.ts'
 
 /** The state of the leader in one term. */
 interface Term {

@@ -1,5 +1,5 @@
-import type { Operation } from '../../../model/types.ts'
-import type { Database } from '../../../storage/database/database.ts'
+import type { Operation } from '../../model/types.ts'
+import type { Database } from '../../storage/database/database.ts'
 
 /** Returns true for the deletion of an empty collection in a ring, as each stage leaves one (docs/decisions/0157). */
 export function deletesLeftover ({ catalog, usage }: Database, { type, tenant, collection }: Operation): boolean {

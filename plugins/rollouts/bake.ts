@@ -1,5 +1,5 @@
-import type { HealthCheck, HealthTarget, Stage } from '../../../model/rollout.ts'
-import type { LeaderContext } from '../keeper.ts'
+import type { HealthCheck, HealthTarget, Stage } from '../../model/rollout.ts'
+import type { LeaderContext } from '../proposals/keeper.ts'
 import type { Health } from './health-check.ts'
 import { seenMsMax } from './patience.ts'
 

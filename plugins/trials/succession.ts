@@ -1,9 +1,9 @@
 /* Fills the places whose processes have ended. */
-import { trialLimits } from '../../../model/trial.ts'
-import { placesOf, surgeMs } from '../../../model/verdict/places.ts'
-import { absentMs, isCrash } from '../../../model/verdict/program.ts'
-import type { Process } from '../../../model/verdict/types.ts'
-import type { Member } from '../../consumers/members.ts'
+import { trialLimits } from '../../model/trial.ts'
+import { placesOf, surgeMs } from '../../model/verdict/places.ts'
+import { absentMs, isCrash } from '../../model/verdict/program.ts'
+import type { Process } from '../../model/verdict/types.ts'
+import type { Member } from '../consumers/members.ts'
 import { isRunning, type Crew, type Place, type Unit } from './crews.ts'
 
 /** A proxy can pass on the end of a connection this much later than the start of the next one. */

@@ -1,10 +1,10 @@
-import { isRolling, type ProposalContent } from '../../../model/proposal-record.ts'
-import { trialLimits } from '../../../model/trial.ts'
-import type { Database } from '../../../storage/database/database.ts'
-import { overheadBytes, PendingWrite, readDifferences } from '../../../storage/plan/pending-write.ts'
-import { readProposalContent } from '../../../storage/read/proposals.ts'
-import type { TenantNode } from '../../../storage/rows/catalog.ts'
-import { headOf, type StoredChange } from '../../../storage/rows/change.ts'
+import { isRolling, type ProposalContent } from '../../model/proposal-record.ts'
+import { trialLimits } from '../../model/trial.ts'
+import type { Database } from '../../storage/database/database.ts'
+import { overheadBytes, PendingWrite, readDifferences } from '../../storage/plan/pending-write.ts'
+import { readProposalContent } from '../../storage/read/proposals.ts'
+import type { TenantNode } from '../../storage/rows/catalog.ts'
+import { headOf, type StoredChange } from '../../storage/rows/change.ts'
 
 /** The names of the collections in which a reader gets a change. Null if the changes are too large for a trial. */
 export type Reach = ReadonlySet<string> | null

@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto'
-import { jsonWith, timestampText } from '../../../model/json/raw-json.ts'
-import { currentPickOf, trialLimits, trialPartOf, type Trial } from '../../../model/trial.ts'
-import type { Database } from '../../../storage/database/database.ts'
-import { readDifferences } from '../../../storage/plan/pending-write.ts'
-import type { StreamTrial } from '../../feed/stream.ts'
+import { jsonWith, timestampText } from '../../model/json/raw-json.ts'
+import { currentPickOf, trialLimits, trialPartOf, type Trial } from '../../model/trial.ts'
+import type { Database } from '../../storage/database/database.ts'
+import { readDifferences } from '../../storage/plan/pending-write.ts'
+import type { StreamTrial } from '../feed/stream.ts'
 import type { Effects } from './effects.ts'
 
 /** The process behind a stream. */

@@ -1,4 +1,4 @@
-import { returnMsMax } from '../../../model/verdict/types.ts'
+import { returnMsMax } from '../../model/verdict/types.ts'
 
 /** A leader that has stalled for longer has seen nothing in the meantime. */
 export const seenMsMax = 10_000

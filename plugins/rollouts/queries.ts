@@ -1,12 +1,12 @@
 /* Asks for the verdict on the writes of a rollout, and words it for the record. */
-import { count } from '../../../lib/amounts.ts'
-import { consumerName } from '../../../model/consumer.ts'
-import { isWithin } from '../../../model/names.ts'
-import type { ProposalEvent, ProposalRecord } from '../../../model/proposal-record.ts'
-import { hasStarted, isTrialStage, type Stage } from '../../../model/rollout.ts'
-import type { Verdict } from '../../../model/verdict/types.ts'
-import type { Catalog } from '../../../storage/rows/catalog.ts'
-import { scopeOf, type VerdictQuery } from '../../consumers/inquiries.ts'
+import { count } from '../../lib/amounts.ts'
+import { consumerName } from '../../model/consumer.ts'
+import { isWithin } from '../../model/names.ts'
+import type { ProposalEvent, ProposalRecord } from '../../model/proposal-record.ts'
+import { hasStarted, isTrialStage, type Stage } from '../../model/rollout.ts'
+import type { Verdict } from '../../model/verdict/types.ts'
+import type { Catalog } from '../../storage/rows/catalog.ts'
+import { scopeOf, type VerdictQuery } from '../consumers/inquiries.ts'
 
 export type Judge = (owner: string, query: VerdictQuery) => Promise<Verdict>
 

@@ -2,7 +2,7 @@
  * Fills in the placeholders of a health check. Readers choose the names of programs and instances, and the request
  * carries an administrator's credentials. So these names are allowed only in places where they can be escaped.
  */
-import type { HealthCheck, HealthTarget } from '../../../model/rollout.ts'
+import type { HealthCheck, HealthTarget } from '../../model/rollout.ts'
 
 type Template = Pick<HealthCheck, 'url' | 'type'>
 type Names = Record<'ring' | 'tenant' | 'name', string> & Record<'instances' | 'hosts', string[]>

@@ -1,10 +1,10 @@
 /* Sorts the processes that a rollout reaches into those that have its trial, can get it, and cannot. */
-import { groupBy } from '../../../lib/group-by.ts'
-import { partsOf, trialLimits, type Trial, type UntriedCause } from '../../../model/trial.ts'
-import { partiesOf } from '../../../model/verdict/parties.ts'
-import { examine, type Program } from '../../../model/verdict/program.ts'
-import type { Habit, Process } from '../../../model/verdict/types.ts'
-import type { Member } from '../../consumers/members.ts'
+import { groupBy } from '../../lib/group-by.ts'
+import { partsOf, trialLimits, type Trial, type UntriedCause } from '../../model/trial.ts'
+import { partiesOf } from '../../model/verdict/parties.ts'
+import { examine, type Program } from '../../model/verdict/program.ts'
+import type { Habit, Process } from '../../model/verdict/types.ts'
+import type { Member } from '../consumers/members.ts'
 
 /** A process with its forks. They get a trial together. */
 export interface Unit {
