@@ -20,6 +20,13 @@ export default [
       'changewell/plain-english': 'error',
     },
   },
+  {
+    files: ['{cli/writes,plugins/writes,plugins/rollouts,plugins/trials,model/rollout}/**/*.ts'],
+    rules: {
+      complexity: ['error', 20],
+      '@stylistic/max-len': ['error', { code: 100, ignoreUrls: true }],
+    },
+  },
   { files: ['{test,clients/contract,clients/*/test}/**/*.{ts,tsx}'], rules: fixedSeeds },
   { files: code, plugins: { structure: { rules: { imports } } }, rules: { 'structure/imports': 'error' } },
   {
