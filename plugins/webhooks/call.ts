@@ -5,7 +5,7 @@ import { serialLookupWithoutTimeout } from '../../discovery/names.ts'
 import type { Webhook } from '../../model/types.ts'
 
 /** `passed`: the hook returned status 200. `rejected`: another status. `failed`: the hook did not respond. */
-export type Verdict =
+export type HookAnswer =
   { result: 'passed' } |
   { result: 'rejected', reason: string } |
   { result: 'failed', reason: string }
@@ -21,9 +21,9 @@ const reasonLengthMax = 500
  */
 export async function callHook (
   { url, headers, timeoutMs }: Pick<Webhook, 'url' | 'headers' | 'timeoutMs'>, body: Buffer, signal: AbortSignal
-): Promise<Verdict> {
+): Promise<HookAnswer> {
   try {
-    return await withDeadline(timeoutMs, signal, (combined) => requestVerdict(url, headers, body, combined))
+    return await withDeadline(timeoutMs, signal, (combined) => requestAnswer(url, headers, body, combined))
   } catch (error) {
     const { name, code, message } = error as NodeJS.ErrnoException
     const reason = name === 'TimeoutError' ? `no response within ${timeoutMs} ms` : `the request failed (${code ?? message})`
@@ -31,7 +31,7 @@ export async function callHook (
   }
 }
 
-async function requestVerdict (url: string, headers: Webhook['headers'], body: Buffer, signal: AbortSignal): Promise<Verdict> {
+async function requestAnswer (url: string, headers: Webhook['headers'], body: Buffer, signal: AbortSignal): Promise<HookAnswer> {
   const { request, response } = await post(url, headers, body, signal)
   const status = response.statusCode!
   try {

@@ -5,7 +5,7 @@ import { receiptRequestKey } from '../../model/receipt.ts'
 import type { Webhook, WriteCommand } from '../../model/types.ts'
 import { FairLimit } from '../fairness/fair-limit.ts'
 import { CatchUp } from '../raft/requests/catch-up.ts'
-import { callHook, type Verdict } from './call.ts'
+import { callHook, type HookAnswer } from './call.ts'
 import { inputFor, renderPayload } from './payload.ts'
 
 export interface HookValidatorOptions {
@@ -19,7 +19,7 @@ export interface HookValidatorOptions {
   bytesMax: number
   /** Returns the name under which the writes of an author count. */
   ownerOf: (author: string | undefined) => string
-  onCalled?: (event: { hook: string, result: Verdict['result'], seconds: number }) => void
+  onCalled?: (event: { hook: string, result: HookAnswer['result'], seconds: number }) => void
   /** Called when a hook did not respond. `isRefused` is false if the hook is `fail-open`, which allows the write. */
   onFailed?: (event: { hook: string, reason: string, isRefused: boolean, request: string }) => void
 }
@@ -204,13 +204,13 @@ export class HookValidator {
     const { onCalled, onFailed } = this.#options
     const { name, onFailure } = hook
     const start = performance.now()
-    const verdict = await callHook(hook, payload, signal)
+    const answer = await callHook(hook, payload, signal)
     // The write was already refused, for example by another hook.
     if (signal.aborted) return null
-    onCalled?.({ hook: name, result: verdict.result, seconds: (performance.now() - start) / 1000 })
-    if (verdict.result === 'passed') return null
-    const { reason } = verdict
-    if (verdict.result === 'rejected') return new Problem('WRITE_REJECTED', { hook: name, reason })
+    onCalled?.({ hook: name, result: answer.result, seconds: (performance.now() - start) / 1000 })
+    if (answer.result === 'passed') return null
+    const { reason } = answer
+    if (answer.result === 'rejected') return new Problem('WRITE_REJECTED', { hook: name, reason })
     const isRefused = onFailure === 'fail-closed'
     onFailed?.({ hook: name, reason, isRefused, request: requestId })
     return isRefused ? new Problem('HOOK_FAILED', { hook: name, reason }) : null

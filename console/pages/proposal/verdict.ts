@@ -8,7 +8,7 @@ import { progressText } from '../../parts/proposal-list.tsx'
 import { listText } from '../../parts/text/format.ts'
 
 /** The situation of a proposal, in words for one caller. */
-export interface Verdict {
+export interface Situation {
   headline: string
   /** The cause, in the words of a person or of the cluster */
   reason?: string | undefined
@@ -19,19 +19,19 @@ export interface Verdict {
   isBlocked?: boolean
 }
 
-export function verdictOf (proposal: Proposal, effects: ProposalEffects | undefined, caller: Caller): Verdict {
+export function verdictOf (proposal: Proposal, effects: ProposalEffects | undefined, caller: Caller): Situation {
   const { state, reason, events } = proposal
   const { identity } = events.at(-1)!
   const by = identity === undefined ? '' : ` by ${identity}`
   const unchanged = 'Nothing was changed.'
   switch (state) {
-    case 'open': return openVerdict(proposal, effects, caller)
+    case 'open': return openSituation(proposal, effects, caller)
     case 'outdated': return { headline: 'Outdated', reason, advice: 'It cannot be approved. A new proposal compares the same values with the current data.' }
     case 'running': return { headline: 'Rolling out', reason: trialText(proposal), advice: `${progressText(proposal)} If instances fail, the change is taken back by itself.` }
     case 'paused': return { headline: `Paused${by}`, reason, advice: pauseAdvice(proposal) }
-    case 'applied': return appliedVerdict(proposal)
+    case 'applied': return appliedSituation(proposal)
     case 'aborted':
-      return by === '' ? takenBackVerdict(proposal) : { headline: `Aborted${by}`, reason, advice: 'The staged values are taken back.' }
+      return by === '' ? takenBackSituation(proposal) : { headline: `Aborted${by}`, reason, advice: 'The staged values are taken back.' }
     case 'undone': return { headline: `Undone${by}`, reason, advice: 'The changes were applied, and then taken back.' }
     case 'rejected': return { headline: `Rejected${by}`, reason, advice: unchanged }
     case 'withdrawn': return { headline: `Withdrawn${by}`, reason, advice: unchanged }
@@ -50,7 +50,7 @@ function trialText ({ rollout }: Proposal): string | undefined {
 }
 
 /** A failure can end a rollout within a second, so the page explains each step afterwards. */
-function takenBackVerdict ({ reason, events }: Proposal): Verdict {
+function takenBackSituation ({ reason, events }: Proposal): Situation {
   const stage = events.findLast(({ type }) => type === 'stage-started')?.ring
   const steps = [
     ...stage === undefined ? [] : [`It was tried on some instances first, up to the stage ${stage}.`],
@@ -60,7 +60,7 @@ function takenBackVerdict ({ reason, events }: Proposal): Verdict {
   return { headline: 'The change was taken back', steps, advice: '' }
 }
 
-function openVerdict (proposal: Proposal, effects: ProposalEffects | undefined, caller: Caller): Verdict {
+function openSituation (proposal: Proposal, effects: ProposalEffects | undefined, caller: Caller): Situation {
   const { blocked, actions } = proposal
   if (blocked !== undefined) return { headline: 'Blocked', reason: blocked, advice: 'Reject it. Then another person can propose it again.', isBlocked: true }
   const failed = effects?.checks.find(({ result }) => result === 'failed')
@@ -71,7 +71,7 @@ function openVerdict (proposal: Proposal, effects: ProposalEffects | undefined, 
   return { headline: 'Waiting for your review', advice: approvalText(proposal) }
 }
 
-function appliedVerdict (proposal: Proposal): Verdict {
+function appliedSituation (proposal: Proposal): Situation {
   const { approver, isWatched, verdict } = proposal
   const approval = approver === undefined ? 'It needed no approval.' : `Approved by ${approverText(proposal)}.`
   if (isWatched === true) return { headline: 'Watching the last write', advice: `${approval} The cluster undoes the write if it harms the consumers.` }
