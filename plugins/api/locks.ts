@@ -80,14 +80,14 @@ async function locksRoute (app: FastifyInstance): Promise<void> {
   })
 }
 
-type Place = Static<typeof place>
+type ListedLock = Static<typeof place>
 
 /** Converts up to `limit` locks to the format of the API. `now` is a `performance.now()` time, like `owner.since`. */
-function toPlaces (locks: LockedResource<Owner>[], now: number, limit: number): Place[] {
+function toPlaces (locks: LockedResource<Owner>[], now: number, limit: number): ListedLock[] {
   // The sort is stable: locks with equally many waiters stay in order of age.
   const sorted = [...locks].sort((a, b) => b.waiters.length - a.waiters.length)
   return sorted.slice(0, limit).map(({ resource: { tenant, ...rest }, holders, waiters }) => {
-    const toOwners = (owners: LockedResource<Owner>['holders']): Place['holders'] => (
+    const toOwners = (owners: LockedResource<Owner>['holders']): ListedLock['holders'] => (
       owners.slice(0, limit).map(({ owner: { requestId, since }, modes }) => (
         { request: requestId, mode: nameOf(modes), ageMs: Math.max(0, Math.round(now - since)) })))
     return { tenant: tenant.join('/'), ...rest, holders: toOwners(holders), waiters: toOwners(waiters) }

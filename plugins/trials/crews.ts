@@ -14,7 +14,7 @@ export interface Unit {
   head: Member
 }
 
-export interface Place {
+export interface TrialPlace {
   /** The last one has the trial. */
   picks: string[]
   /** Undefined if no node knows the process of the last pick. */
@@ -27,7 +27,7 @@ export interface Crew {
   /** Any of the processes, for the names. */
   sample: Member
   units: Map<string, Unit>
-  places: Place[]
+  places: TrialPlace[]
   /** Running and well, without a place. The best canary comes first. */
   free: Unit[]
   /** Those that could be free if they had reported. */

@@ -4,13 +4,13 @@ import { placesOf, surgeMs } from '../../model/verdict/places.ts'
 import { absentMs, isCrash } from '../../model/verdict/program.ts'
 import type { Process } from '../../model/verdict/types.ts'
 import type { Member } from '../consumers/members.ts'
-import { isRunning, type Crew, type Place, type Unit } from './crews.ts'
+import { isRunning, type Crew, type TrialPlace, type Unit } from './crews.ts'
 
 /** A proxy can pass on the end of a connection this much later than the start of the next one. */
 const noticeMs = 2000
 
 /** Returns true if the process of a place is gone, and no new one is about to take it. */
-export function isAbandoned ({ unit }: Pick<Place, 'unit'>, now: number): boolean {
+export function isAbandoned ({ unit }: Pick<TrialPlace, 'unit'>, now: number): boolean {
   const end = unit?.head.end
   if (end === undefined) return unit === undefined
   return end.how !== 'missing' && now >= Math.max(end.awaitedUntil, end.quietSince + absentMs)
@@ -75,7 +75,7 @@ function successorsIn ({ units }: Crew, startedAt: number): Map<Process, Process
   return new Map(places.flatMap((place) => place.map((process) => [process, place.at(-1)!] as const)))
 }
 
-function occupy (crew: Crew, place: Place, unit: Unit): void {
+function occupy (crew: Crew, place: TrialPlace, unit: Unit): void {
   place.picks = [...place.picks, unit.pick].slice(-trialLimits.picksPerPlace)
   place.unit = unit
   const list = unit.head.isOpening ? crew.opening : crew.free

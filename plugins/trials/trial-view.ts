@@ -5,7 +5,7 @@ import { judge } from '../../model/verdict/judge.ts'
 import { jobMsMax } from '../../model/verdict/program.ts'
 import type { Process, Rules, Verdict } from '../../model/verdict/types.ts'
 import type { Member, Members } from '../consumers/members.ts'
-import { crewsOf, isRunning, type Crew, type Place, type Reached } from './crews.ts'
+import { crewsOf, isRunning, type Crew, type TrialPlace, type Reached } from './crews.ts'
 import { inherit, isAbandoned, move, showsHarm } from './succession.ts'
 import { nextWave, type Goal, type Wave } from './waves.ts'
 
@@ -149,7 +149,7 @@ export class TrialView {
   }
 
   /** For the verdict, each process of a place starts when it gets the trial. */
-  #processesOf ({ units }: Crew, { picks }: Place, program: string): Process[] {
+  #processesOf ({ units }: Crew, { picks }: TrialPlace, program: string): Process[] {
     return picks.flatMap((pick, at) => {
       const unit = units.get(pick)
       // It was replaced while it reconnected, and has the committed values again.

@@ -150,7 +150,7 @@ function startsWith (line: Buffer, mark: Buffer): boolean {
   return true
 }
 
-interface Place {
+interface LineSuffix {
   tenants: number[]
   collection?: number
   /** On the expiry clock. */
@@ -158,13 +158,13 @@ interface Place {
   current?: true
 }
 
-let lastDecoded: { text: string, place: Place } = { text: '', place: { tenants: [] } }
+let lastDecoded: { text: string, place: LineSuffix } = { text: '', place: { tenants: [] } }
 
 function decodeChangeLine (line: Buffer): BackupChange {
   // The ids come after the JSON text of the change. The text can also contain `placeMark`, so search from the end.
   const textEnd = line.lastIndexOf(placeMark)
   const placeText = line.toString('latin1', textEnd + 1)
-  if (lastDecoded.text !== placeText) lastDecoded = { text: placeText, place: JSON.parse(`{${placeText}`) as Place }
+  if (lastDecoded.text !== placeText) lastDecoded = { text: placeText, place: JSON.parse(`{${placeText}`) as LineSuffix }
   const { tenants, collection = 0, deadline, current = false } = lastDecoded.place
   const text = line.subarray(changeMark.length, textEnd)
   const head = headOf(text)

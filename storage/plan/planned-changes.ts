@@ -23,9 +23,13 @@ export interface PlannedOperation extends Operation {
 }
 
 /** The current names of a collection and its tenant. */
-export interface Place {
+export interface CollectionNames {
   tenant: string
   collection: string
+}
+
+export interface KeyNames extends CollectionNames {
+  key: string
 }
 
 /** Collects the changes of a revert or an undo, within the limits of one write. */
@@ -57,7 +61,7 @@ export class PlannedChanges {
    * Adds the puts that restore a value with its whole TTL. If the key has lost the previous value that it kept, a
    * first put restores that one, so that hooks check both values.
    */
-  restore (place: Place & { key: string }, wanted: StoredValue, existing: StoredValue | null): void {
+  restore (place: KeyNames, wanted: StoredValue, existing: StoredValue | null): void {
     const { data, ttlSeconds, previousJson, lease } = wanted
     const permanent = permanentValueOf(existing)
     let before = existing?.data
@@ -86,7 +90,7 @@ export class PlannedChanges {
    *
    * @param isSameTenant false if the tenant only has a name that the tenant of `row` once had
    */
-  createCollection (place: Place, row: CollectionRow, { isSameTenant }: { isSameTenant: boolean }): void {
+  createCollection (place: CollectionNames, row: CollectionRow, { isSameTenant }: { isSameTenant: boolean }): void {
     const { access, catalog } = this.#database
     const continues = [idsOf(row), ...row.continues ?? []].filter(({ tenant }) => {
       if (!access.recipients.has(tenant)) return true
@@ -97,7 +101,7 @@ export class PlannedChanges {
     this.add({ type: 'collection-create', ...place, ...continues.length > 0 && { continues } })
   }
 
-  update (place: Place, update: CollectionUpdate): void {
+  update (place: CollectionNames, update: CollectionUpdate): void {
     this.add({ type: 'collection-update', ...place, data: encodeCollectionUpdate(update) })
   }
 

@@ -12,7 +12,7 @@ import { ChangedKeys } from '../read/changed-keys.ts'
 import { inheritedDifferences, type RevertStates } from './inherited-differences.ts'
 import { findPastTenant } from '../read/past-catalog.ts'
 import { readPastValue, versionsAt } from '../read/past-values.ts'
-import { isSameValue, nameNow, PlannedChanges, type Place, type PlanDatabase } from './planned-changes.ts'
+import { isSameValue, nameNow, PlannedChanges, type CollectionNames, type KeyNames, type PlanDatabase } from './planned-changes.ts'
 
 type Database = PlanDatabase & { readonly leases: Pick<Leases, 'keysIn'> }
 
@@ -197,7 +197,9 @@ class Planner {
   }
 
   /** Reverts the keys and the sharing of a collection. Creates it again, with its schemas, if it was deleted. */
-  async #revertCollection (row: CollectionRow, after: TenantNode | null, place: Place, key?: string): Promise<void> {
+  async #revertCollection (
+    row: CollectionRow, after: TenantNode | null, place: CollectionNames, key?: string
+  ): Promise<void> {
     const existing = after?.collections.get(row.name)
     if (existing === undefined) {
       const isSameTenant = after === null ? this.#getsLastName(row.tenant) : after.id === row.tenant
@@ -220,7 +222,7 @@ class Planner {
   }
 
   async #revertValues (
-    row: CollectionRow, existing: CollectionRow | undefined, place: Place, key?: string
+    row: CollectionRow, existing: CollectionRow | undefined, place: CollectionNames, key?: string
   ): Promise<void> {
     const { current, revision } = this.#states
     const before = idsOf(row)
@@ -255,7 +257,9 @@ class Planner {
     }
   }
 
-  async #revertKeys (place: Place, keys: string[], before: CollectionIds, now: CollectionIds | null): Promise<void> {
+  async #revertKeys (
+    place: CollectionNames, keys: string[], before: CollectionIds, now: CollectionIds | null
+  ): Promise<void> {
     const { store } = this.#database
     const { current, revision } = this.#states
     const values = await Promise.all(keys.map((key) => Promise.all([
@@ -266,7 +270,7 @@ class Planner {
     }
   }
 
-  #revertKey (place: Place & { key: string }, wanted: StoredValue | null, existing: StoredValue | null): void {
+  #revertKey (place: KeyNames, wanted: StoredValue | null, existing: StoredValue | null): void {
     if (isSameValue(wanted, existing)) return
     // These keys belong to running programs. A restored lock would have no holder.
     if (wanted?.lease !== undefined || existing?.lease !== undefined) {

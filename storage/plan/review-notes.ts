@@ -11,10 +11,10 @@ import { ownRecipients } from '../read/recipients.ts'
 import { readKeys, readValue } from '../read/values.ts'
 import type { AccessRecords } from '../rows/access-records.ts'
 import { sourcesOf } from '../rows/sources.ts'
+import type { KeyNames } from './planned-changes.ts'
 import type { ProposalReach } from './proposal-reach.ts'
 
 type Database = CachedDatabase & { readonly access: AccessRecords }
-type Place = Pick<ReviewNote, 'tenant' | 'collection' | 'key'>
 
 /** The search for similar keys reads up to four pages of each source, for this many new keys. */
 const newKeysMax = 20
@@ -45,7 +45,7 @@ export async function readReviewNotes (
   return [...notes, ...await findRecipientNotes(database, reach, slices)]
 }
 
-function idOf ({ tenant, collection, key }: Partial<Place>): string {
+function idOf ({ tenant, collection, key }: Partial<KeyNames>): string {
   return JSON.stringify([tenant, collection, key])
 }
 
@@ -100,7 +100,7 @@ async function recipientsOf (
   return [...found.values()]
 }
 
-async function readNames ({ catalog, store }: Database, place: Place, prefix: string): Promise<NamePage> {
+async function readNames ({ catalog, store }: Database, place: KeyNames, prefix: string): Promise<NamePage> {
   const tenant = catalog.tenantByName(place.tenant)
   const names: NamePage = { keys: [], next: null }
   for (const { collection } of tenant === null ? [] : sourcesOf(catalog, tenant, place.collection)) {

@@ -3,7 +3,7 @@ import type { Authored, CollectionIds, Operation, StoredValue } from '../../mode
 import { headOf, type Change } from '../rows/change.ts'
 import { isHeldBy, type Leases } from '../rows/leases.ts'
 import { pastValues, readPastChange, readPastValue, valueOf } from '../read/past-values.ts'
-import { changesMax, isSameValue, type Place, type PlannedChanges } from './planned-changes.ts'
+import { changesMax, isSameValue, type CollectionNames, type KeyNames, type PlannedChanges } from './planned-changes.ts'
 import type { ReadableDatabase } from '../read/readable-database.ts'
 import type { WholeWrite } from './whole-write.ts'
 
@@ -34,7 +34,7 @@ export class KeyPlanner {
   }
 
   /** Takes back the changes of these keys. */
-  async undo (place: Place, ids: CollectionIds, keys: string[]): Promise<void> {
+  async undo (place: CollectionNames, ids: CollectionIds, keys: string[]): Promise<void> {
     for (let at = 0; at < keys.length; at += chunkSize) {
       const histories = await Promise.all(keys.slice(at, at + chunkSize).map((key) => this.#readKey(ids, key)))
       for (const history of histories) this.#undoKey(place, history)
@@ -42,7 +42,7 @@ export class KeyPlanner {
   }
 
   /** Writes all keys again that a collection had before the write deleted it. */
-  async restoreAll (place: Place, deleted: CollectionIds): Promise<void> {
+  async restoreAll (place: CollectionNames, deleted: CollectionIds): Promise<void> {
     const { database: { store }, write } = this.#options
     for await (const value of pastValues(store, deleted, write.previous)) {
       const target = { ...place, key: value.key }
@@ -51,7 +51,7 @@ export class KeyPlanner {
   }
 
   /** Returns true if the successor of a deleted collection has all its values. */
-  async areRestored (place: Place, deleted: CollectionIds, successor: CollectionIds): Promise<boolean> {
+  async areRestored (place: CollectionNames, deleted: CollectionIds, successor: CollectionIds): Promise<boolean> {
     const { database: { store }, write, current } = this.#options
     let count = 0
     for await (const value of pastValues(store, deleted, write.previous)) {
@@ -79,7 +79,7 @@ export class KeyPlanner {
     return { key, past, left, now, changedAt: hasEnded || isTakenBack ? null : newest!.revision }
   }
 
-  #undoKey (place: Place, { key, past, left, now, changedAt }: KeyHistory): void {
+  #undoKey (place: CollectionNames, { key, past, left, now, changedAt }: KeyHistory): void {
     if (isSameValue(past, left)) return
     const target = { ...place, key }
     const hasExpiredToo = past?.expiresAt !== undefined && past.expiresAt === left?.expiresAt && isEndOf(past, now)
@@ -89,7 +89,7 @@ export class KeyPlanner {
   }
 
   /** Returns null for a value whose lease has ended, or belongs to another caller. */
-  #restorable (target: KeyPlace, value: StoredValue | null, existing: StoredValue | null): StoredValue | null {
+  #restorable (target: KeyNames, value: StoredValue | null, existing: StoredValue | null): StoredValue | null {
     if (value?.lease === undefined || value.lease === existing?.lease) return value
     const lease = this.#options.database.leases.byId.get(value.lease)
     if (lease !== undefined && isHeldBy(lease, this.#options.authored)) return value
@@ -97,7 +97,7 @@ export class KeyPlanner {
     return null
   }
 
-  #setKey (target: KeyPlace, wanted: StoredValue | null, existing: StoredValue | null): void {
+  #setKey (target: KeyNames, wanted: StoredValue | null, existing: StoredValue | null): void {
     if (isSameValue(wanted, existing)) return
     this.#plan.compare.push({ ...target, revision: existing?.revision ?? 0 })
     if (wanted !== null) {
@@ -109,8 +109,6 @@ export class KeyPlanner {
     if (existing!.lease !== undefined) this.#plan.note({ type: 'leased-key-deleted', ...target })
   }
 }
-
-type KeyPlace = Place & { key: string }
 
 /** The values of a key before the write, after it, and now. */
 interface KeyHistory {

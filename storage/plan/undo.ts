@@ -10,7 +10,7 @@ import type { UsageCounters } from '../rows/usage-counters.ts'
 import { readCatalogHistory, rewind, type InverseStep } from '../read/branch.ts'
 import { allChanges } from '../read/history.ts'
 import { assertReadableAt } from '../read/past-catalog.ts'
-import { nameNow, PlannedChanges, type Place, type PlanDatabase } from './planned-changes.ts'
+import { nameNow, PlannedChanges, type CollectionNames, type PlanDatabase } from './planned-changes.ts'
 import { SchemaChanges } from './schema-changes.ts'
 import { KeyPlanner, type Conflict } from './undo-keys.ts'
 import type { WholeWrite } from './whole-write.ts'
@@ -116,7 +116,7 @@ interface States {
 
 /** One collection before the write, after it, and now. Undefined if it does not exist at that time. */
 interface Versions {
-  place: Place
+  place: CollectionNames
   past: CollectionRow | undefined
   left: CollectionRow | undefined
   now: CollectionRow | undefined
@@ -261,7 +261,7 @@ class Planner {
   }
 
   /** A later write has created a collection in place of the deleted one. This is a conflict unless it has its data. */
-  async #assertRestored (place: Place, past: CollectionRow, successor: CollectionRow): Promise<void> {
+  async #assertRestored (place: CollectionNames, past: CollectionRow, successor: CollectionRow): Promise<void> {
     const conflict = { ...place, revision: successor.id }
     const hasSettings = successor.shared === past.shared &&
       (past.schemas ?? []).every(({ pattern, text }) => schemaOf(successor, pattern)?.text === text)
@@ -304,7 +304,7 @@ class Planner {
     }
   }
 
-  #deleteCollection (place: Place, { id }: CollectionRow, isInUse: boolean): void {
+  #deleteCollection (place: CollectionNames, { id }: CollectionRow, isInUse: boolean): void {
     if (isInUse || this.#database.clusterVersion < 3) {
       this.#plan.note({ type: 'kept', ...place })
       return

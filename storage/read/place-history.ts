@@ -8,7 +8,7 @@ import { findPastTenant, firstChange } from './past-catalog.ts'
 import type { ReadableDatabase } from './readable-database.ts'
 
 /** A tenant with its descendants, or a collection, while a name referred to it. */
-export interface Place {
+export interface NameHolder {
   tenant: TenantNode
   /** Null for a tenant. */
   collection: CollectionRow | null
@@ -26,9 +26,9 @@ export interface Place {
  */
 export async function * placesNamed (
   database: ReadableDatabase, reference: string, name: string | undefined
-): AsyncGenerator<Place> {
+): AsyncGenerator<NameHolder> {
   let oldest = Infinity
-  function * ifOlder (tenant: TenantNode | null, until: number): Generator<Place> {
+  function * ifOlder (tenant: TenantNode | null, until: number): Generator<NameHolder> {
     const collection = name === undefined ? null : tenant?.collections.get(name)
     if (tenant === null || collection === undefined) return
     const from = (collection ?? tenant).id
@@ -58,7 +58,7 @@ export interface Step {
  * @param last the newest revision to read
  */
 export async function * placeHistory (
-  { store }: ReadableDatabase, { tenant, collection, from, until }: Place, first: number, last: number
+  { store }: ReadableDatabase, { tenant, collection, from, until }: NameHolder, first: number, last: number
 ): AsyncGenerator<Step> {
   const [low, high] = [Math.max(first, from), Math.min(last, until)]
   if (low > high) return

@@ -7,7 +7,7 @@ import { DuplicateMember, JsonObject, type JsonNode, type Tree } from './tree.ts
 class Mismatch extends Error {}
 
 /** The position that a pointer selects. It has no value if the member or element does not exist. */
-type Place = { parent: JsonNode[], index: number } | { parent: JsonObject, name: string }
+type PointerTarget = { parent: JsonNode[], index: number } | { parent: JsonObject, name: string }
 
 /**
  * Applies a JSON Patch (RFC 6902). New members go to the end of their object.
@@ -23,10 +23,10 @@ export async function applyJsonPatch (
   let copiedBytes = 0
 
   /** Opens all arrays and objects on the path. */
-  async function locate (pointer: string, mustExist: boolean): Promise<Place> {
+  async function locate (pointer: string, mustExist: boolean): Promise<PointerTarget> {
     const tokens = pointer.split('/')
     const pathTo = (count: number): string => count === 1 ? 'the value' : quoted(tokens.slice(0, count).join('/'))
-    let place: Place = { parent: top, name: '' }
+    let place: PointerTarget = { parent: top, name: '' }
     for (let at = 1; at < tokens.length; at++) {
       const parent = await tree.open(valueAt(place)!)
       if (typeof parent === 'string') throw new Mismatch(`${pathTo(at)} is not an object or array`)
@@ -82,21 +82,21 @@ export async function applyJsonPatch (
   return top.get('')!
 }
 
-function valueAt (place: Place): JsonNode | undefined {
+function valueAt (place: PointerTarget): JsonNode | undefined {
   return 'index' in place ? place.parent[place.index] : place.parent.get(place.name)
 }
 
-function replace (place: Place, value: JsonNode): void {
+function replace (place: PointerTarget, value: JsonNode): void {
   if ('index' in place) place.parent[place.index] = value
   else place.parent.set(place.name, value)
 }
 
-function add (place: Place, value: JsonNode): void {
+function add (place: PointerTarget, value: JsonNode): void {
   if ('index' in place) place.parent.splice(place.index, 0, value)
   else place.parent.set(place.name, value)
 }
 
-function remove (place: Place): void {
+function remove (place: PointerTarget): void {
   if ('index' in place) place.parent.splice(place.index, 1)
   else place.parent.delete(place.name)
 }

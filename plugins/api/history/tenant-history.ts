@@ -5,7 +5,7 @@ import { Type } from '../../../lib/schema-type.ts'
 import { firstRevisionOf, isInGap } from '../../../storage/read/history-gaps.ts'
 import { allChanges } from '../../../storage/read/history.ts'
 import { readPastChange } from '../../../storage/read/past-values.ts'
-import { placeHistory, placesNamed, revisionBeforeWrite, type Place } from '../../../storage/read/place-history.ts'
+import { placeHistory, placesNamed, revisionBeforeWrite, type NameHolder } from '../../../storage/read/place-history.ts'
 import { dataOf, type Change } from '../../../storage/rows/change.ts'
 import type { HistoryGap } from '../../../storage/rows/history-gap.ts'
 import type { Access } from '../../auth/rights/caller.ts'
@@ -110,7 +110,7 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
    * @param gaps receives the gaps of child tenants. They do not end the list.
    */
   async function readPage (
-    places: AsyncIterable<Place>, { first, last }: Period, limit: number, access: Access, gaps: HistoryGap[],
+    places: AsyncIterable<NameHolder>, { first, last }: Period, limit: number, access: Access, gaps: HistoryGap[],
     uncovered: UncoveredValues | null
   ): Promise<HistoryPage | null> {
     let page: HistoryPage | null = null
@@ -145,7 +145,7 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
   }
 
   /** Returns the revision from which the history has all changes of a place, except those of child tenants. */
-  function firstOf ({ tenant }: Place): number {
+  function firstOf ({ tenant }: NameHolder): number {
     const filter = { ...allChanges, tenant: tenant.id }
     return Math.max(firstRevisionOf(database, filter), (database.indexedSince ?? 0) + 1)
   }
