@@ -5,7 +5,7 @@ import { jsonBytesWith } from '../../model/json/raw-json.ts'
 import { changeType, data } from '../http/route-schemas.ts'
 import { checkFault } from '../http/checks.ts'
 import { sendJson } from '../http/send-json.ts'
-import type { PlanResult } from '../writes/run-plan.ts'
+import type { PlanResult } from './run-plan.ts'
 import { acceptSubmission, renderStaging } from './proposals/render.ts'
 
 /** The fields of a change in the response. */

@@ -15,7 +15,7 @@ import { decodePosition } from '../../storage/rows/meta.ts'
 import { checkFault, checkKey } from '../http/checks.ts'
 import { keyLimits, referenceLimits } from '../http/limits.ts'
 import { messageHeader, newMessage, problems } from '../http/route-schemas.ts'
-import { runPlan, type Plan } from '../writes/run-plan.ts'
+import { runPlan, type Plan } from './run-plan.ts'
 import { plannedChange, rejectIdempotencyKey, sendPlan, skippedChecks } from './planned-write.ts'
 import { plannedStaging, submission, submitted } from './proposals/schemas.ts'
 

@@ -5,7 +5,7 @@ import type { AccessChange } from '../../model/access.ts'
 import { firstClusterVersion } from '../../model/cluster-version.ts'
 import { Problem, type ProblemCode } from '../../model/problem.ts'
 import type { Audited, ExpectedToken, CommandDraft } from '../../model/types.ts'
-import { retryConflicts } from '../writes/retry-conflicts.ts'
+import { retryConflicts } from '../../model/retry-conflicts.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {

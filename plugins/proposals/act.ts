@@ -1,6 +1,7 @@
 /* Applies the decisions of people about a stored proposal. */
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { assertClusterVersion } from '../../model/cluster-version.ts'
+import { partyOf } from '../../model/party.ts'
 import { Problem } from '../../model/problem.ts'
 import {
   approvalOf, proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord, type ProposalState,
@@ -19,7 +20,7 @@ import { conflictWrite } from './keeper.ts'
 import { locate, type LocatedProposal } from './locate.ts'
 import { isVisible, Permitted, type ProposalAction } from './permitted.ts'
 import {
-  asAutomatic, conditionalWrite, conflictCodes, finalWrite, partyOf, stepWrite, type Transition,
+  asAutomatic, conditionalWrite, conflictCodes, finalWrite, stepWrite, type Transition,
 } from './step-writes.ts'
 
 export type Decision = Exclude<ProposalAction, 'renew' | 'undo'>

@@ -1,13 +1,12 @@
 /* Finds the running rollouts that exclude a new one. */
 import { groupBy } from '../../lib/group-by.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
-import { parentOf } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
-import { isRolling, type ProposalContent, type ProposedChange } from '../../model/proposal-record.ts'
+import { isRolling, type ProposalContent } from '../../model/proposal-record.ts'
 import { isTrialStage, type Rollout } from '../../model/rollout.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
-import { sourcesOf } from '../../storage/rows/sources.ts'
+import { areRelated, dependsOn } from '../writes/related.ts'
 import { planOverrides } from './stages.ts'
 
 /** @throws Problem ROLLOUT_CONFLICT */
@@ -30,21 +29,4 @@ export async function assertNoOtherRollout (
       throw new Problem('ROLLOUT_CONFLICT', { id: other.id, tenant: common.tenant, collection: common.collection!, key: common.key! })
     }
   }
-}
-
-/** Returns true if a tenant of one list is a tenant of the other, or its descendant. */
-export function areRelated (some: readonly string[], others: readonly string[]): boolean {
-  const isBelow = (names: readonly string[], tops: Set<string>): boolean => names.some((name) => {
-    while (name !== '' && !tops.has(name)) name = parentOf(name)
-    return name !== ''
-  })
-  return isBelow(some, new Set(others)) || isBelow(others, new Set(some))
-}
-
-/** Returns true if another change of a key would make this one outdated. One trial would hide the other. */
-export function dependsOn ({ catalog }: Database, change: ProposedChange, other: { tenant: string }): boolean {
-  if (change.tenant === other.tenant) return true
-  const tenant = change.before === undefined || change.type === 'delete' ? catalog.tenantByName(change.tenant) : null
-  const sources = tenant === null ? [] : sourcesOf(catalog, tenant, change.collection!)
-  return sources.some((each) => each.tenant.name === other.tenant)
 }

@@ -3,7 +3,7 @@ import { escapeLine } from '../../lib/escape-controls.ts'
 import { commitOf } from '../../model/commit.ts'
 import { Problem, type ProblemCode } from '../../model/problem.ts'
 import {
-  approvalOf, proposalLimits, type NewEvent, type Party, type ProposalContent, type ProposalRecord, type ProposedChange,
+  approvalOf, proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord, type ProposedChange,
   type Review, type Update,
 } from '../../model/proposal-record.ts'
 import type { Authored, Operation, Outcome, WriteDraft } from '../../model/types.ts'
@@ -81,12 +81,6 @@ export function asAutomatic (write: WriteDraft, clusterVersion: number): WriteDr
 export function operationOf (change: ProposedChange, message: string | undefined): Operation {
   const { data, before, inherited, inheritedFrom, ...operation } = change
   return { ...operation, ...data !== undefined && { data: Buffer.from(data) }, ...message !== undefined && { message } }
-}
-
-export function partyOf ({ author, attribution }: Authored): Party {
-  return {
-    ...author !== undefined && { identity: author }, ...attribution?.root !== undefined && { root: attribution.root },
-  }
 }
 
 /** @throws Problem if the state machine has rejected the write */

@@ -6,7 +6,7 @@ import { readProposalContent } from '../../storage/read/proposals.ts'
 import { asOfNow, Guards } from '../../storage/rows/guards.ts'
 import { pauseCauseOf } from '../proposals/causes.ts'
 import type { LeaderContext } from '../proposals/keeper.ts'
-import { areRelated } from '../proposals/other-rollouts.ts'
+import { areRelated } from '../writes/related.ts'
 import { assertApplied, operationOf, stepWrite } from '../proposals/step-writes.ts'
 import { pauseFor } from './next-step.ts'
 

@@ -3,7 +3,7 @@ import { isRolling, type ProposalRecord } from '../../model/proposal-record.ts'
 import { hasStarted, type Stage } from '../../model/rollout.ts'
 import type { Database } from '../../storage/database/database.ts'
 import type { Proposals } from '../../storage/rows/proposals.ts'
-import { areRelated } from '../proposals/other-rollouts.ts'
+import { areRelated } from '../writes/related.ts'
 
 /** A rollout waits at most this long for another one, which can belong to another team. */
 const waitMsMax = 3_600_000

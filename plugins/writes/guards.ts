@@ -1,12 +1,12 @@
 /* The part of the receiving node in protections and freezes. The state machine enforces them. */
 import type { FastifyInstance } from 'fastify'
 import { parentOf } from '../../model/names.ts'
+import { Problem } from '../../model/problem.ts'
 import { refusalOf } from '../../model/protection.ts'
 import type { Operation, WriteDraft } from '../../model/types.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import { Guards, isHeldByName } from '../../storage/rows/guards.ts'
 import type { Access } from '../auth/rights/caller.ts'
-import { assertApplied } from '../proposals/step-writes.ts'
 
 /**
  * Checks both branches of a write that gets an early response, because a program takes the status 202 for success.
@@ -35,7 +35,8 @@ export async function rebindGuards ({ database, raft }: FastifyInstance): Promis
   await raft.readBarrier()
   const { catalog, settings: { protections = [], freezes = [] } } = database
   if (![...protections, ...freezes].some((entry) => isHeldByName(catalog, entry))) return
-  assertApplied(await raft.propose({ kind: 'guard', tenant: '', change: { action: 'rebind' } }))
+  const outcome = await raft.propose({ kind: 'guard', tenant: '', change: { action: 'rebind' } })
+  if (!outcome.ok) throw new Problem(outcome.code, outcome.params)
 }
 
 /** See `WriteCommand.isBlind`. */

@@ -9,7 +9,7 @@ import type { Database } from '../../storage/database/database.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
 import { collectionNames } from '../../storage/rows/catalog.ts'
 import { isSourceOf } from '../../storage/rows/sources.ts'
-import { areRelated, dependsOn } from '../proposals/other-rollouts.ts'
+import { areRelated, dependsOn } from './related.ts'
 
 type Place = Required<Pick<Operation, 'tenant' | 'collection' | 'key'>>
 

@@ -21,7 +21,7 @@ import {
 import { sendJson } from '../../http/send-json.ts'
 import { isSubmission } from '../../proposals/submit.ts'
 import { deletesLeftover } from '../../rollouts/leftovers.ts'
-import { runPlan } from '../../writes/run-plan.ts'
+import { runPlan } from '../run-plan.ts'
 import { pastQuery, pastRevisionOf } from '../past-revision.ts'
 import { plannedChange, planNotes, rejectIdempotencyKey, sendPlan } from '../planned-write.ts'
 import { plannedStaging, submission, submitted } from '../proposals/schemas.ts'

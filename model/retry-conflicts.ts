@@ -1,4 +1,4 @@
-import { Problem } from '../../model/problem.ts'
+import { Problem } from './problem.ts'
 
 /**
  * Repeats a read and its write at once if another write came between them.

@@ -10,9 +10,9 @@ import type { PlannedOperation } from '../../storage/plan/planned-changes.ts'
 import { addSealedDefaults } from '../../storage/plan/sealed-defaults.ts'
 import { checkFault } from '../http/checks.ts'
 import { isSubmission, submit, type Submission, type Submitted } from '../proposals/submit.ts'
-import type { WriteRequest } from './index.ts'
-import { memoryOf } from './memory-of.ts'
-import { retryConflicts } from './retry-conflicts.ts'
+import type { WriteRequest } from '../writes/index.ts'
+import { memoryOf } from '../writes/memory-of.ts'
+import { retryConflicts } from '../../model/retry-conflicts.ts'
 
 type PlanRequest = FastifyRequest & { body: Submission & { plan?: string, message?: string } }
 
