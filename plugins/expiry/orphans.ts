@@ -1,7 +1,7 @@
 import { Slices } from '../../lib/pacing/slices.ts'
 import type { Database } from '../../storage/database/database.ts'
 import type { Lease } from '../../storage/rows/leases.ts'
-import type { Permissions } from '../auth/rights/permissions.ts'
+import type { Permissions } from '../auth/callers/permissions.ts'
 
 /** Calls `onOrphan` for each lease that must end because its token (docs/decisions/0106) or its rollout is gone. */
 export async function findOrphans (

@@ -2,7 +2,7 @@ import { isDecimal, parentOf } from '../../model/names.ts'
 import type { Operation } from '../../model/types.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import { isSourceOf } from '../../storage/rows/sources.ts'
-import type { Access } from '../auth/rights/caller.ts'
+import type { Access } from '../auth/callers/caller.ts'
 import type { BoundValue } from '../schemas/bindings.ts'
 
 /** The checks that a dry run makes for a caller who may not make the write (docs/decisions/0076). */

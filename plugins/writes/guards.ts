@@ -6,7 +6,7 @@ import { refusalOf } from '../../model/protection.ts'
 import type { Operation, WriteDraft } from '../../model/types.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import { Guards, isHeldByName } from '../../storage/rows/guards.ts'
-import type { Access } from '../auth/rights/caller.ts'
+import type { Access } from '../auth/callers/caller.ts'
 
 /**
  * Checks both branches of a write that gets an early response, because a program takes the status 202 for success.

@@ -2,7 +2,7 @@ import { tenantRoles, type Grant } from '../../../model/access.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import type { Catalog } from '../../../storage/rows/catalog.ts'
 import { sourcesOf } from '../../../storage/rows/sources.ts'
-import type { Access } from '../../auth/rights/caller.ts'
+import type { Access } from '../../auth/callers/caller.ts'
 
 export const warnings = Type.Optional(Type.Array(Type.String(), {
   description: 'Explains to people which of the names refer to a collection instead of a tenant. Absent if there are none.',

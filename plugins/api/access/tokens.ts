@@ -5,7 +5,7 @@ import { allRights, firstToken, firstTokenName, tokenIdentity, withTokenId, type
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { Slices } from '../../../lib/pacing/slices.ts'
-import { Delegation } from '../../auth/rights/delegation.ts'
+import { Delegation } from '../../auth/callers/delegation.ts'
 import { newSecret } from '../../auth/credentials/secret.ts'
 import { BoundedPage } from '../../http/bounded-page.ts'
 import { rejectConditions } from '../../http/checks.ts'

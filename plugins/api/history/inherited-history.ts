@@ -9,7 +9,7 @@ import { headOf, lastOfWrite, type Change } from '../../../storage/rows/change.t
 import { revisionOfKey } from '../../../storage/rows/keys.ts'
 import { isSourceOf, sourcesOf } from '../../../storage/rows/sources.ts'
 import { decodeTenantList, tenantListRange } from '../../../storage/rows/tenant-lists.ts'
-import type { Access } from '../../auth/rights/caller.ts'
+import type { Access } from '../../auth/callers/caller.ts'
 import { effectiveChange } from '../../feed/effective-change.ts'
 import { entryOf, type HistoryEntry, type HistoryPage, type PageSize } from './history-page.ts'
 

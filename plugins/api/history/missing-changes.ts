@@ -1,7 +1,7 @@
 import { Type } from '../../../lib/schema-type.ts'
 import type { ReadableDatabase } from '../../../storage/read/readable-database.ts'
 import type { HistoryGap } from '../../../storage/rows/history-gap.ts'
-import type { Access } from '../../auth/rights/caller.ts'
+import type { Access } from '../../auth/callers/caller.ts'
 
 const listedMax = 10
 

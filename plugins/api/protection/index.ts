@@ -8,7 +8,7 @@ import { isDecimal, isWithin, validateCollectionName, validateMessage } from '..
 import { Problem } from '../../../model/problem.ts'
 import type { Freeze, GuardChange, GuardedTenant } from '../../../model/protection.ts'
 import { asOfNow, freezesOf } from '../../../storage/rows/guards.ts'
-import { visibleGuards } from '../../auth/visibility/visible-guards.ts'
+import { visibleGuards } from '../../auth/callers/visible-guards.ts'
 import { checkFault, rejectConditions } from '../../http/checks.ts'
 import { consistencyQuery, problems, tenantParams } from '../../http/route-schemas.ts'
 import { isVisible } from '../../proposals/permitted.ts'

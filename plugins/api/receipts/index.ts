@@ -5,7 +5,7 @@ import { Type } from '../../../lib/schema-type.ts'
 import type { Static } from 'typebox'
 import { Problem } from '../../../model/problem.ts'
 import { decodeReceipt } from '../../../model/receipt.ts'
-import { redactParams } from '../../auth/visibility/redaction.ts'
+import { redactParams } from '../../auth/callers/redaction.ts'
 import { problem as problemSchema, problems } from '../../http/route-schemas.ts'
 import { OutcomeLookup } from './outcome-lookup.ts'
 

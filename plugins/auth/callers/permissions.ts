@@ -4,7 +4,7 @@ import type { AccessRecords } from '../../../storage/rows/access-records.ts'
 import type { AuthFiles } from '../files/auth-files.ts'
 import type { Trust } from './trust.ts'
 import { localSubject, type Credential, type Principal } from '../credentials/principal.ts'
-import { mergeGrants, noRights, Rights, type Grant } from './rights.ts'
+import { mergeGrants, noRights, Rights, type Grant } from '../rights/rights.ts'
 
 /** The current rights of a caller. */
 export interface Standing {

@@ -1,6 +1,6 @@
 import type { ProblemCode, Problems } from '../../../model/problem.ts'
 import type { Authored } from '../../../model/types.ts'
-import type { Access } from '../rights/caller.ts'
+import type { Access } from './caller.ts'
 
 type Params = Problems[ProblemCode]
 

@@ -4,11 +4,11 @@ import { loginPrefix, secretPrefix, tokenIdentity } from '../../../model/access.
 import { Problem } from '../../../model/problem.ts'
 import { authorizationOf } from '../../http/feed-cookie.ts'
 import type { ClientCertificate } from '../../tls/client-certificate.ts'
-import { clientNetwork, FailureLimiter } from './failure-limiter.ts'
-import { readLoginToken } from './login-token.ts'
+import { clientNetwork, FailureLimiter } from '../credentials/failure-limiter.ts'
+import { readLoginToken } from '../credentials/login-token.ts'
 import { Passwords, type Hashes } from '../files/password-file.ts'
-import type { Permissions } from '../rights/permissions.ts'
-import { anonymous, type Credential, type Principal, type Verifier } from './principal.ts'
+import type { Permissions } from './permissions.ts'
+import { anonymous, type Credential, type Principal, type Verifier } from '../credentials/principal.ts'
 import { digestOf, type Tokens } from '../files/token-file.ts'
 
 export interface AuthenticatorOptions {

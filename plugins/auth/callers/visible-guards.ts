@@ -4,7 +4,7 @@ import { isWithin } from '../../../model/names.ts'
 import type { GuardedTenant } from '../../../model/protection.ts'
 import { patternIsBelow } from '../../../model/tenant-pattern.ts'
 import type { Catalog, TenantNode } from '../../../storage/rows/catalog.ts'
-import type { Access } from '../rights/caller.ts'
+import type { Access } from './caller.ts'
 
 /**
  * Returns the protections or freezes of the tenants on which a caller has a role, and those of their ancestors. A star

@@ -3,7 +3,7 @@ import { distinctPeople } from '../../../model/person.ts'
 import { Problem } from '../../../model/problem.ts'
 import type { Caller } from './caller.ts'
 import type { Permissions } from './permissions.ts'
-import { Rights, type Grant } from './rights.ts'
+import { Rights, type Grant } from '../rights/rights.ts'
 
 /** Maximum length of a chain of tokens in which each token has created the next one. */
 export const generationsMax = 8
