@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { pino } from 'pino'
 import { supportedClusterVersion } from '../../model/cluster-version.ts'
 import type { Message } from '../../plugins/raft/core/index.ts'
-import { postPeer } from '../../plugins/raft/peer-api/client.ts'
+import { postPeer } from '../../plugins/raft/transport/peer-client.ts'
 import { Transport } from '../../plugins/raft/transport/index.ts'
 import { connectWithoutTls } from '../../plugins/raft/transport/security.ts'
 

@@ -5,7 +5,7 @@ import { Problem } from '../../../model/problem.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import type { NodeId } from '../core/index.ts'
 import type { OwnAddresses } from '../node-options.ts'
-import type { Identify } from '../peer-api/identity.ts'
+import type { Identify } from '../transport/identity.ts'
 import type { JoinRequest } from './join.ts'
 import type { Discovery } from '../../discovery/discovery.ts'
 

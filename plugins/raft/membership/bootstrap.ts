@@ -9,8 +9,8 @@ import type { Command } from '../../../model/types.ts'
 import { encodeChange, entryTypes, type NodeId } from '../core/index.ts'
 import type { WriteAheadLog } from '../log/index.ts'
 import type { OwnAddresses, RaftNodeOptions } from '../node-options.ts'
-import { postPeer, type PeerClient } from '../peer-api/client.ts'
-import { identify } from '../peer-api/identity.ts'
+import { postPeer, type PeerClient } from '../transport/peer-client.ts'
+import { identify } from '../transport/identity.ts'
 import { joinCluster, writeJoinRecord, type JoinResponse } from './join.ts'
 
 export interface ClusterBootstrapOptions extends Omit<RaftNodeOptions, 'nodeId' | 'renewNodeId'> {

@@ -4,8 +4,8 @@ import { retry } from '../../../lib/retry.ts'
 import type { Candidate } from '../../../discovery/provider.ts'
 import { writeDurably } from '../../../lib/disk/directory.ts'
 import { DataDirectoryError } from '../data-directory.ts'
-import { PeerCallError } from '../peer-api/client.ts'
-import type { Identify } from '../peer-api/identity.ts'
+import { PeerCallError } from '../transport/peer-client.ts'
+import type { Identify } from '../transport/identity.ts'
 
 export interface JoinRequest {
   id: string

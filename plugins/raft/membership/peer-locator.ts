@@ -1,7 +1,7 @@
 import type { FastifyBaseLogger } from 'fastify'
 import { backoffMs } from '../../../lib/retry.ts'
 import type { NodeId } from '../core/index.ts'
-import type { Identify } from '../peer-api/identity.ts'
+import type { Identify } from '../transport/identity.ts'
 import type { PeerStatus, Transport } from '../transport/index.ts'
 import type { AddressBook } from './address-book.ts'
 import type { Discovery } from '../../discovery/discovery.ts'

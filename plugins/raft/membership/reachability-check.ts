@@ -1,6 +1,6 @@
 import { Problem } from '../../../model/problem.ts'
 import type { NodeId } from '../core/index.ts'
-import type { Identify } from '../peer-api/identity.ts'
+import type { Identify } from '../transport/identity.ts'
 import { methods } from '../requests/forwarding.ts'
 import type { PeerStatus, Transport } from '../transport/index.ts'
 

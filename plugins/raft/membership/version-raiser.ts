@@ -5,7 +5,7 @@ import { firstClusterVersion } from '../../../model/cluster-version.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import type { NodeId } from '../core/index.ts'
 import type { LeaderQueries } from '../requests/leader-queries.ts'
-import { WriteTimer } from '../requests/write-timer.ts'
+import { WriteTimer } from '../runtime/write-timer.ts'
 import type { Runtime } from '../runtime/runtime.ts'
 
 export interface VersionRaiserOptions {

@@ -3,7 +3,7 @@ import { Problem, type ProblemCode, type Problems } from '../../../model/problem
 import { decodeDraft, encodeDraft } from '../../../model/command.ts'
 import type { CommandDraft } from '../../../model/types.ts'
 import type { Origin } from './consensus.ts'
-import type { RequestResult, WaitFor } from './request-result.ts'
+import type { RequestResult, WaitFor } from '../runtime/request-result.ts'
 
 /** The number that identifies each type of request between nodes. Raft messages are not requests. */
 export const methods = {

@@ -4,9 +4,9 @@ import type { Operation, Outcome, CommandDraft, WriteDraft } from '../../../mode
 import { heapBytes } from '../../fairness/heap.ts'
 import { FairLimit } from '../../fairness/fair-limit.ts'
 import type { Origin } from './consensus.ts'
-import type { WaitFor } from './request-result.ts'
+import type { WaitFor } from '../runtime/request-result.ts'
 import type { IssuedReceipt } from './receipts.ts'
-import { WriteTimer } from './write-timer.ts'
+import { WriteTimer } from '../runtime/write-timer.ts'
 
 export interface PendingRequestsOptions {
   writesMax: number

@@ -11,11 +11,11 @@ import { PeerError, type Transport } from '../transport/index.ts'
 import type { Origin } from './consensus.ts'
 import { decodeResult, encodeForwarded, methods, type ForwardedRequest, type ForwardedResult } from './forwarding.ts'
 import { PendingRequests, type PendingRequest } from './pending-requests.ts'
-import type { RequestResult, WaitFor } from './request-result.ts'
+import type { RequestResult, WaitFor } from '../runtime/request-result.ts'
 import type { IssuedReceipt, ReceiptIssuer } from './receipts.ts'
 import type { SlowWrites } from './slow-writes.ts'
 import { WritePipeline } from './write-pipeline.ts'
-import { WriteTimer } from './write-timer.ts'
+import { WriteTimer } from '../runtime/write-timer.ts'
 
 export interface RouterOptions {
   database: Database

@@ -2,9 +2,9 @@ import type { Problem } from '../../../model/problem.ts'
 import type { CommandDraft, WriteDraft } from '../../../model/types.ts'
 import type { Runtime } from '../runtime/runtime.ts'
 import type { Origin } from './consensus.ts'
-import type { RequestResult, WaitFor } from './request-result.ts'
+import type { RequestResult, WaitFor } from '../runtime/request-result.ts'
 import { ProposedWrites } from './proposed-writes.ts'
-import type { WriteTimer } from './write-timer.ts'
+import type { WriteTimer } from '../runtime/write-timer.ts'
 
 /**
  * The gates in their order, and the phases to which their times count. Hooks come before locks, so that a slow hook

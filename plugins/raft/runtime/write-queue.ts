@@ -2,8 +2,8 @@ import { addTimestamp, encodeOwnCommand } from '../../../model/command.ts'
 import { needsExpiryClock } from '../../../model/expiry.ts'
 import { stepBytesOf } from '../../../model/proposal-record.ts'
 import type { Command, Operation, Outcome, WriteCommand, WriteDraft } from '../../../model/types.ts'
-import type { RequestResult, WaitFor } from '../requests/request-result.ts'
-import type { WriteTimer } from '../requests/write-timer.ts'
+import type { RequestResult, WaitFor } from './request-result.ts'
+import type { WriteTimer } from './write-timer.ts'
 
 export interface QueuedWrite {
   draft: WriteDraft

@@ -2,7 +2,7 @@ import { createServer, type ServerResponse } from 'node:http'
 import { connect, type AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import t, { type Test } from 'tap'
-import { openPeer, postPeer, type PeerClient } from '../../../plugins/raft/peer-api/client.ts'
+import { openPeer, postPeer, type PeerClient } from '../../../plugins/raft/transport/peer-client.ts'
 
 const client: PeerClient = {
   connect: (host, port) => connect(port, host),

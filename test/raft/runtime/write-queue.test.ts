@@ -2,8 +2,8 @@ import t from 'tap'
 import { decodeCommand } from '../../../model/command.ts'
 import type { Outcome, WriteDraft } from '../../../model/types.ts'
 import { WriteQueue, type EntryResult } from '../../../plugins/raft/runtime/write-queue.ts'
-import type { RequestResult, WaitFor } from '../../../plugins/raft/requests/request-result.ts'
-import { WriteTimer } from '../../../plugins/raft/requests/write-timer.ts'
+import type { RequestResult, WaitFor } from '../../../plugins/raft/runtime/request-result.ts'
+import { WriteTimer } from '../../../plugins/raft/runtime/write-timer.ts'
 import { waitFor } from '../../support/wait-for.ts'
 
 const now = 1_000_000

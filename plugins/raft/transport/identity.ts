@@ -1,5 +1,5 @@
 import type { NodeId } from '../core/index.ts'
-import { PeerCallError, postPeer, type PeerClient } from './client.ts'
+import { PeerCallError, postPeer, type PeerClient } from './peer-client.ts'
 
 /** The unverified identity that a node reports. */
 export interface Identity {

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { request, type IncomingMessage, type RequestOptions } from 'node:http'
 import { text as textOf } from 'node:stream/consumers'
 import { splitAddress } from '../../../discovery/address.ts'
-import { callerHeaders, type Caller, type Connect } from '../transport/index.ts'
+import { callerHeaders, type Caller, type Connect } from './index.ts'
 
 /** How this node connects to peers, and how it identifies itself to them. */
 export interface PeerClient {
