@@ -1,0 +1,234 @@
+import { stderr } from 'node:process'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { count } from '../../lib/amounts.ts'
+import { ExplainedError } from '../../lib/explained-error.ts'
+import { consumerName, consumerProblem, type Consumer } from '../../model/consumer.ts'
+import type { Verdict } from '../../model/verdict/types.ts'
+import { Watch } from '../../model/verdict/watch.ts'
+import { callOf, type StreamCall } from '../api/call.ts'
+import { VerdictSource } from './ask-verdict.ts'
+import {
+  findReplaced, OtherValues, type KeyRevisions, type ListedPlace, type ListedValue,
+} from './other-values.ts'
+import type { Write } from './undo-write.ts'
+import { failureOf, listOf, progressOf } from './verdict-text.ts'
+import { WrittenTenants } from './written-tenants.ts'
+
+export interface Written extends Write {
+  /** Replaces `tenant` for a write to several tenants. */
+  tenants?: string[]
+  /** Keys of the collection that the consumers must also have. See `OtherValues`. */
+  otherValues?: KeyRevisions
+  /** Like `otherValues`, but for several collections. Later writes may replace these values. */
+  listUnchanged?: (
+    place: ListedPlace
+  ) => Promise<Array<Pick<ListedValue, 'revision' | 'isTemporary'>>>
+}
+
+export interface Demands {
+  waitSeconds: number
+  /** 0 without `--bake`. */
+  bakeSeconds: number
+  consumersMin: number
+  isStrict: boolean
+}
+
+export interface Failure {
+  reason: string
+  /** True if an undo would not help. */
+  keepsWrite?: boolean
+  note?: string
+  /** True if more time changes nothing. */
+  isFinal?: boolean
+}
+
+const firstPollMs = 25
+
+/** Shorter than the gap between two reports of a consumer, so the command sees each of them. */
+const confirmPollMsMax = 200
+const bakePollMsMax = 1000
+
+/** Drives the `Watch` of `--wait` and `--bake`: asks a node for verdicts, and prints progress. */
+export class ConsumerWait {
+  /** The last one. */
+  verdict: Verdict | null = null
+  readonly #send: StreamCall
+  readonly #write: Written
+  readonly #demands: Demands
+  readonly #watch: Watch
+  readonly #tenants: WrittenTenants
+  readonly #source: VerdictSource
+  readonly #others: OtherValues | null
+  readonly #startedAt = performance.now()
+  #shownProgress: string | null = null
+  #hasShownExcuse = false
+
+  constructor (send: StreamCall, write: Written, demands: Demands) {
+    const plan = { confirmMs: demands.waitSeconds * 1000, bakeMs: demands.bakeSeconds * 1000 }
+    this.#send = send
+    this.#write = write
+    this.#demands = demands
+    this.#watch = new Watch('command', plan)
+    this.#tenants = new WrittenTenants(callOf(send), write)
+    this.#source = new VerdictSource(callOf(send))
+    this.#others = this.#otherValues()
+  }
+
+  /** Returns null if the consumers have applied the write, and still run with it after `--bake`. */
+  async findFailure (): Promise<Failure | null> {
+    const failure = await this.#pollUntilGood(confirmPollMsMax)
+    if (failure !== null) return failure
+    if ((this.verdict?.expected ?? 0) === 0) {
+      stderr.write(`${await this.#explainUnconfirmed()}\n`)
+      return null
+    }
+    if (this.#watch.phase === 'done') return null
+    stderr.write(`Watching the consumers for ${this.#demands.bakeSeconds} s.\n`)
+    const lateFailure = await this.#pollUntilGood(bakePollMsMax)
+    if (lateFailure !== null) return lateFailure
+    stderr.write(`The consumers still run with revision ${this.#write.revision}.\n`)
+    return null
+  }
+
+  /** Returns null when the current phase of the watch has passed. */
+  async #pollUntilGood (pollMsMax: number): Promise<Failure | null> {
+    const watch = this.#watch
+    for (let pollMs = firstPollMs; ; pollMs = Math.min(pollMs * 1.5, pollMsMax)) {
+      const askedAt = performance.now()
+      watch.countWaiting(askedAt, this.verdict)
+      watch.countBaking(askedAt)
+      const failure = await this.#poll(askedAt).catch((error: unknown) => this.#failureAfter(error))
+      if (failure === null) {
+        const now = performance.now()
+        watch.countWaiting(now, null)
+        watch.pass(now)
+        return null
+      }
+      if (failure.isFinal) return failure
+      if (watch.isExcused(this.verdict)) this.#showExcuse()
+      else if (watch.isOverdue(this.verdict)) return failure
+      // A long list keeps the node busy, so it gets as much time for other requests.
+      await sleep(Math.max(pollMs, performance.now() - askedAt))
+    }
+  }
+
+  /** Asks for the verdict once. Returns null if it is good. */
+  async #poll (askedAt: number): Promise<Failure | null> {
+    const { previous, revision, collection } = this.#write
+    const { consumersMin, isStrict } = this.#demands
+    const tenants = await this.#tenants.ids()
+    // The write has deleted its tenants.
+    if (tenants.length === 0) return null
+    const { bakeMs, watchedMs } = this.#watch.timing(askedAt)
+    const verdict = await this.#source.ask({
+      tenants,
+      since: previous,
+      until: revision,
+      collection,
+      bakeSeconds: bakeMs / 1000,
+      watchedSeconds: watchedMs / 1000,
+      waitedSeconds: (askedAt - this.#startedAt) / 1000,
+      minConsumers: consumersMin,
+      strict: isStrict,
+      habits: this.verdict?.habits,
+    })
+    this.verdict = verdict
+    this.#showProgress(verdict)
+    return verdict.result === 'good' ? await this.#checkOtherValues() : this.#failureOf(verdict)
+  }
+
+  #failureOf (verdict: Verdict): Failure {
+    const { revision } = this.#write
+    const isBaking = this.#watch.phase === 'baking'
+    const isReplaced = verdict.cause === 'replaced'
+    const note = ' The consumers have a problem with other values too. ' +
+      `To undo the write anyway, run: changewell undo ${revision}`
+    return {
+      reason: failureOf(verdict, { ...this.#demands, revision, isBaking }),
+      keepsWrite: verdict.keepsWrite,
+      note: isReplaced ? '' : note,
+      isFinal: verdict.result === 'bad' || isReplaced,
+    }
+  }
+
+  /** A node that does not answer can return before the deadline, so this failure is not final. */
+  #failureAfter (error: unknown): Failure {
+    if (!(error instanceof ExplainedError)) throw error
+    return {
+      reason: `cannot confirm revision ${this.#write.revision}: ${error.message}`,
+      keepsWrite: this.verdict?.keepsWrite === true,
+    }
+  }
+
+  #showProgress (verdict: Verdict): void {
+    // During --bake, the numbers would change with each restart.
+    if (this.#watch.phase === 'baking' && verdict.cause !== 'incomplete') return
+    const line = progressOf(verdict, this.#write.revision)
+    if (line !== null && line !== this.#shownProgress) stderr.write(`${line}\n`)
+    this.#shownProgress = line
+  }
+
+  #showExcuse (): void {
+    if (!this.#hasShownExcuse) stderr.write('Waiting for the consumers to report again.\n')
+    this.#hasShownExcuse = true
+  }
+
+  async #explainUnconfirmed (): Promise<string> {
+    const { collection } = this.#write
+    const lists = await this.#tenants.listConsumers().catch(() => [])
+    const all = lists.flatMap(({ consumers }) => consumers)
+    if (all.some(({ revoked }) => revoked)) {
+      return 'No live consumer has confirmed the write, and some have lost their access.'
+    }
+    const isLive = ({ state }: Consumer): boolean => state !== 'silent' && state !== 'failed'
+    const readsCollection = ({ collections }: Consumer): boolean => (
+      collection === undefined || collections?.includes(collection) !== false)
+    if (!all.filter(isLive).some(readsCollection)) {
+      return 'No live consumer reads this data, so nothing has confirmed it.'
+    }
+    return 'The write changes no value of the live consumers, so nothing has confirmed it. ' +
+      'Overrides hide it, or they read other data.'
+  }
+
+  #otherValues (): OtherValues | null {
+    const { tenant, collection, previous, otherValues, listUnchanged } = this.#write
+    if (otherValues?.size) {
+      return new OtherValues(this.#send, collection, async () => otherValues.values())
+    }
+    if (listUnchanged === undefined) return null
+    return new OtherValues(this.#send, collection, async () => {
+      const values = await listUnchanged({ tenant: this.#tenants.idOf(tenant), collection })
+      return values
+        .filter(({ revision, isTemporary }) => revision <= previous && !isTemporary)
+        .map(({ revision }) => revision)
+    })
+  }
+
+  async #checkOtherValues (): Promise<Failure | null> {
+    if (this.#others === null) return null
+    const [list] = await this.#tenants.listConsumers()
+    // The write has deleted the tenant.
+    if (list === undefined) return null
+    const lacking = await this.#others.findLacking(list.consumers)
+    if (lacking.length > 0) return failureOfLacking(lacking)
+
+    const { tenant, collection, otherValues } = this.#write
+    if (otherValues === undefined) return null
+    const place = { tenant: this.#tenants.idOf(tenant), collection }
+    const key = await findReplaced(this.#send, place, otherValues)
+    if (key === undefined) return null
+    const reason = 'a later write or an expiry has replaced the imported key ' +
+      `${JSON.stringify(key)} before the end of the wait.`
+    return { reason, keepsWrite: true, isFinal: true }
+  }
+}
+
+function failureOfLacking (lacking: Consumer[]): Failure {
+  const lines = lacking.map((each) => `${consumerName(each)}: ${consumerProblem(each)}`)
+  const consumers = count(lacking.length, 'consumer')
+  return {
+    reason: `${consumers} did not apply the unchanged keys:${listOf(lines)}`,
+    keepsWrite: true,
+    isFinal: lacking.some(({ state }) => state === 'rejected'),
+  }
+}
