@@ -1,18 +1,18 @@
 import { isDecimal, parentOf } from '../../model/names.ts'
 import type { Operation } from '../../model/types.ts'
-import type { Catalog } from '../../storage/rows/catalog.ts'
+import type { Database } from '../../storage/database/database.ts'
 import { isSourceOf } from '../../storage/rows/sources.ts'
 import type { Access } from '../auth/callers/caller.ts'
 import type { BoundValue } from '../schemas/bindings.ts'
 
-/** The checks that a dry run makes for a caller who may not make the write (docs/decisions/0076). */
+/** The checks of a dry run for a caller who may not make the write (docs/decisions/0076). */
 export class DryRunRights {
   readonly #access: Access
-  readonly #catalog: () => Catalog
+  readonly #database: Database
 
-  constructor (access: Access, catalog: () => Catalog) {
+  constructor (access: Access, database: Database) {
     this.#access = access
-    this.#catalog = catalog
+    this.#database = database
   }
 
   canWrite ({ type, tenant = '' }: Operation): boolean {
@@ -29,25 +29,33 @@ export class DryRunRights {
     this.#access.assert('read', parent || tenant, pointer)
   }
 
-  /** Depends only on the rights, because a reader may not know whether a hook or a hidden schema exists. */
+  /**
+   * Depends only on the rights, because a reader may not know whether a hook or a hidden schema
+   * exists.
+   */
   skippedChecks (operations: readonly Operation[]): string[] {
-    const hasHiddenAncestors = operations.some(({ tenant = '' }) => (
-      !this.#access.can('read', this.#nameOf(tenant).split('/', 1)[0]!)))
-    return ['validation hooks', 'quotas', ...hasHiddenAncestors ? ['schemas of ancestors that the caller cannot read'] : []]
+    const hasHiddenAncestors = operations.some(({ tenant = '' }) => {
+      const topLevelTenant = this.#nameOf(tenant).split('/', 1)[0]!
+      return !this.#access.can('read', topLevelTenant)
+    })
+    const skipped = ['validation hooks', 'quotas']
+    if (hasHiddenAncestors) skipped.push('schemas of ancestors that the caller cannot read')
+    return skipped
   }
 
   /** Removes the schemas that the list of schemas would not show to the caller. */
   withVisibleSchemas (value: BoundValue): BoundValue {
-    const catalog = this.#catalog()
+    const { catalog } = this.#database
     const reader = catalog.tenantByName(value.tenant)
     const isVisible = (from: string): boolean => {
+      if (this.#access.can('read', from)) return true
       const row = catalog.tenantByName(from)?.collections.get(value.collection)
-      return this.#access.can('read', from) || (row !== undefined && isSourceOf(catalog, reader, row))
+      return row !== undefined && isSourceOf(catalog, reader, row)
     }
     return { ...value, sources: value.sources.filter(({ from }) => isVisible(from)) }
   }
 
   #nameOf (reference: string): string {
-    return this.#catalog().tenant(reference)?.name ?? reference
+    return this.#database.catalog.tenant(reference)?.name ?? reference
   }
 }

@@ -1,4 +1,4 @@
-import type { Operation } from '../../model/types.ts'
+import type { WriteRequest } from './write-request.ts'
 
 const bytesPerOperation = 1024
 
@@ -6,7 +6,8 @@ const bytesPerOperation = 1024
 const copies = 4
 
 /** Estimates the memory, in bytes, of a request whose write waits for a hook. */
-export function memoryOf ({ then, planBytes = 0 }: { then: Operation[], planBytes?: number }): number {
+export function memoryOf (write: Pick<WriteRequest, 'then' | 'planBytes'>): number {
+  const { then, planBytes = 0 } = write
   const valueBytes = then.reduce((sum, { data }) => sum + (data?.length ?? 0), 0)
   return then.length * bytesPerOperation + copies * Math.max(valueBytes, planBytes)
 }

@@ -6,8 +6,9 @@ interface Reply {
 }
 
 /**
- * Returns a function that adds the header `Server-Timing` to the response (W3C Server Timing). Returns undefined unless
- * the client requests the header with `Changewell-Timing`. A request header works for all writes with any URL and body.
+ * Returns a function that adds the header `Server-Timing` to the response (W3C Server Timing).
+ * Returns undefined unless the client requests the header with `Changewell-Timing`. A request
+ * header works for all writes with any URL and body.
  */
 export function serverTiming (
   { headers }: FastifyRequest, reply: Reply
@@ -15,7 +16,8 @@ export function serverTiming (
   // The schema of the route has converted the text to a boolean.
   if ((headers as Record<string, unknown>)['changewell-timing'] !== true) return undefined
   return (times) => {
-    const metrics = writePhases.filter((phase) => times[phase] !== undefined)
-    reply.header('server-timing', metrics.map((phase) => `${phase};dur=${times[phase]}`).join(', '))
+    const measured = writePhases.filter((phase) => times[phase] !== undefined)
+    const metrics = measured.map((phase) => `${phase};dur=${times[phase]}`)
+    reply.header('server-timing', metrics.join(', '))
   }
 }
