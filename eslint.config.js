@@ -1,11 +1,13 @@
 import markdown from '@eslint/markdown'
 import neostandard from 'neostandard'
 import fixedSeeds from './test/lint/fixed-seeds.js'
-import imports from './test/lint/imports.js'
+import imports, { folderCycles } from './test/lint/imports.js'
+import olderFolders from './test/lint/older-folders.js'
 import changewell from './test/lint/plain-english.js'
 import strictChecks from './test/lint/strict-checks.js'
 
 const code = ['**/*.{js,mjs,ts,tsx}']
+const testsAndBenchmarks = '{test,bench,clients/contract,clients/*/contract,clients/*/test}/**'
 
 export default [
   { ignores: ['**/dist', '**/target', 'data', '.cache', 'node_modules'] },
@@ -21,14 +23,20 @@ export default [
     },
   },
   {
-    files: ['{cli/writes,plugins/writes,plugins/rollouts,plugins/trials,model/rollout}/**/*.ts'],
+    files: code,
+    ignores: [testsAndBenchmarks, '*.js', ...olderFolders.map((folder) => `${folder}/*`), '!model/verdict/watch.ts'],
     rules: {
       complexity: ['error', 20],
       '@stylistic/max-len': ['error', { code: 100, ignoreUrls: true }],
     },
   },
   { files: ['{test,clients/contract,clients/*/test}/**/*.{ts,tsx}'], rules: fixedSeeds },
-  { files: code, plugins: { structure: { rules: { imports } } }, rules: { 'structure/imports': 'error' } },
+  {
+    files: code,
+    plugins: { structure: { rules: { imports } } },
+    settings: { folderCycles },
+    rules: { 'structure/imports': 'error' },
+  },
   {
     files: ['{app,cli,plugins,discovery,storage,presentation,formats,model,lib}/**/*.ts'],
     ignores: ['app/config*.ts'],

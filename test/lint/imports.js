@@ -1,6 +1,7 @@
-/* An ESLint rule for the direction of imports, which ARCHITECTURE.md describes. It also refuses cycles of files. */
-import { existsSync, readFileSync } from 'node:fs'
+/* An ESLint rule for the direction of imports, which ARCHITECTURE.md describes. It also refuses cycles. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { posix, relative, sep } from 'node:path'
+import { FolderGraph } from './folder-graph.js'
 
 /** The lowest layers, which the server and the programs both use. */
 const base = ['formats/', 'model/', 'lib/']
@@ -132,6 +133,42 @@ function pathTo (target, file, seen = new Set()) {
   return null
 }
 
+/** The entry of the command stands above `cli`, and so above the rest of its own folder, which `cli` imports. */
+const entry = 'app/main.ts'
+
+/** Returns the source files of all layers. */
+function sourceFiles () {
+  const topFolders = new Set(Object.keys(layers).map((path) => /^clients\/node\/src|^[^/]+/.exec(path)[0]))
+  return [...topFolders].filter((folder) => existsSync(folder))
+    .flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => `${folder}/${name.replaceAll(sep, '/')}`))
+    .filter((file) => /\.(js|mjs|ts|tsx)$/.test(file) && layerOf(file) !== undefined)
+    .sort()
+}
+
+function readFolders () {
+  const folders = new FolderGraph()
+  for (const file of sourceFiles().filter((file) => file !== entry)) {
+    // An import against the layers has its own error. In the graph, it would put many correct imports on a cycle.
+    const allowed = importsOf(file).filter((imported) => isAllowed(layerOf(file), imported, true))
+    for (const imported of allowed) folders.add(file, imported)
+  }
+  return folders
+}
+
+const folders = readFolders()
+
+/**
+ * ESLint keeps the result of a file until the file or the configuration changes, but a change of another file can also
+ * close or open a cycle. The configuration therefore contains this list, which is normally empty.
+ */
+export const folderCycles = folders.cycles()
+
+function cycleFaultOf (file, imported) {
+  const files = pathTo(file, imported)
+  if (files !== null) return `Import cycle: ${[file, ...files].join(' -> ')}.`
+  return file === entry ? null : folders.describeCycle(file, imported)
+}
+
 export default {
   meta: { type: 'problem', schema: [] },
   create (context) {
@@ -146,8 +183,7 @@ export default {
       if (!isAllowed(layer, imported, isType)) return `${layer} must not import ${imported}. Move the shared code to a lower layer.`
       const isForeign = isCommand(imported) || (groupOf(imported) !== undefined && groupOf(imported) !== groupOf(file))
       if (isForeign && file !== 'app/main.ts') return `A command must not import ${imported}. Move the shared code to a lower layer.`
-      const cycle = pathTo(file, imported)
-      return cycle === null ? null : `Import cycle: ${[file, ...cycle].join(' -> ')}.`
+      return cycleFaultOf(file, imported)
     }
     function check ({ source, importKind }) {
       const message = typeof source?.value === 'string' ? faultOf(source.value, importKind === 'type') : null

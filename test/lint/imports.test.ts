@@ -58,3 +58,22 @@ test('refuses an import that closes a cycle', async (t) => {
   t.strictSame(await faultsOf('model/problem.ts', "import type {} from './cluster-version.ts'"),
     ['Import cycle: model/problem.ts -> model/cluster-version.ts -> model/problem.ts.'])
 })
+
+test('refuses an import that closes a cycle of folders, at any depth', async (t) => {
+  for (const [file, text, cycle] of [
+    ['plugins/auth/new.ts', "import '../writes/memory-of.ts'", 'plugins/auth/ -> plugins/writes/ -> plugins/auth/'],
+    ['plugins/writes/new.ts', "import type {} from '../proposals/submit.ts'", 'plugins/writes/ -> plugins/proposals/ -> plugins/writes/'],
+    ['plugins/auth/jwt/new/new.ts', "await import('../../../writes/index.ts')", 'plugins/auth/ -> plugins/writes/ -> plugins/auth/'],
+    ['plugins/raft/runtime/new.ts', "export * from '../requests/router.ts'", 'plugins/raft/runtime/ -> plugins/raft/requests/ -> plugins/raft/runtime/'],
+  ] as const) t.match((await faultsOf(file, text)).join(), `Folder cycle: ${cycle}, because `, file)
+})
+
+test('accepts imports in both directions between a folder and its subfolder', async (t) => {
+  t.strictSame(await faultsOf('plugins/raft/new.ts', "import './runtime/runtime.ts'"), [])
+  t.strictSame(await faultsOf('plugins/raft/runtime/new.ts', "import '../node-options.ts'"), [])
+})
+
+test('accepts that the entry of the command imports the command line', async (t) => {
+  t.strictSame(await faultsOf('app/main.ts', "import '../cli/commands/data/put.ts'"), [])
+  t.strictSame(await faultsOf('cli/api/new.ts', "import '../../app/config.ts'"), [])
+})

@@ -1,0 +1,25 @@
+/*
+ * The source folders that keep 120 columns and have no limit of branches. A pattern covers only the files directly in a
+ * folder, so a new subfolder has the strict limits. Remove a folder after you have rewritten it, and add none.
+ */
+export default [
+  '{app,console,discovery,lib,model,presentation,tools}',
+  'cli/{api,certificates,failures,files,options,processes,sealing,terminal,transfer,transfer/other-systems,tree}',
+  'cli/commands/{access,agent,backup,cluster,copy,data,data/notices,locks,node,node/demo,rollouts,schema,secrets}',
+  'clients/{node,node/src,node/src/disk}',
+  'console/{api,manual,pages,parts,parts/flag,parts/sso,parts/text}',
+  'console/pages/{access,changes,collection,compare,operations,overview,proposal,service}',
+  'discovery/kubernetes',
+  'formats/{backup,config,config/edit,config/parse,config/render}',
+  'lib/{disk,pacing}',
+  'model/{json,json/patch,sealed,verdict}',
+  'plugins/{api,auth,connections,console,consul,consumers,discovery,expiry,fairness,feed,feed/moves,http,locks}',
+  'plugins/{metrics,proposals,queue,raft,retention,schemas,schemas/validator,storage,tls,webhooks}',
+  'plugins/api/{access,changes,cluster,consumers,docs,downloads,health,history,keys,keys/lists,leases}',
+  'plugins/api/{proposals,protection,receipts,schemas}',
+  'plugins/auth/{callers,credentials,files,jwt,rights,visibility}',
+  'plugins/http/{cors,fast-path,json,problems,stalled-clients,validation}',
+  'plugins/raft/{core,log,membership,peer-api,recovery,requests,runtime,snapshot-transfer,transport}',
+  'storage/{apply,backup,database,engine,plan,read,rows,salvage,snapshots}',
+  'tools/release',
+]
