@@ -1,5 +1,5 @@
 import { harms } from '../../test/delivery/weather/fleet.ts'
-import { runRingStage, type RingResult } from '../../test/delivery/weather/ring-stage.ts'
+import { runRingStage, type RingResult } from '../../test/delivery/weather/rings.ts'
 import { median } from '../measure/quantile.ts'
 import { publish } from '../report/publish.ts'
 import type { SuiteOptions } from './setup.ts'
@@ -30,8 +30,8 @@ export async function verdict (options: SuiteOptions): Promise<void> {
   })
   await publish('verdict', [
     '# Verdict', '',
-    'Simulated with `npm run bench -- verdict`. Three nodes run the real rosters and the real verdict with a virtual clock. ' +
-      'The processes, the history of the data and the loop of the leader are models (`test/delivery/weather`).', '',
+    'Simulated with `npm run bench -- verdict`. Three nodes run the real rosters, verdict and rollout driver with a virtual clock, ' +
+      'and share one real database. The processes are models (`test/delivery/weather`).', '',
     'Each change has one stage of two to ten minutes, and one to three events: a rolling update, a killed instance, a balancer ' +
       'that is away for up to ten seconds, a dead node, a rolling restart of the nodes, or a new leader. Good changes also meet scaling. ' +
       'Three of ten programs recycle their workers, and two of five share the tenant with a job or a broken program. ' +

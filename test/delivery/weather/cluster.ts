@@ -1,15 +1,9 @@
-import { judge } from '../../../model/verdict/judge.ts'
-import type { Process, Rules, Verdict } from '../../../model/verdict/types.ts'
 import { Exchange, type Query } from '../../../plugins/consumers/exchange.ts'
 import { Reports, type Report } from '../../../plugins/consumers/reports.ts'
 import { Rosters, type Delta } from '../../../plugins/consumers/rosters.ts'
-import { programOf } from '../../../plugins/consumers/sighting.ts'
 import { Events, type Action } from '../../simulation/environment/events.ts'
 
 const consumersMax = 20_000
-
-/** The revision of the write. All earlier reports have the one before it. */
-const written = 2
 
 /** The values that a process gets from its stream. */
 export interface State {
@@ -32,8 +26,10 @@ export interface Reader {
 
 /** Delivers the change to the processes. */
 export interface Feed {
+  /** The tenant that the processes read. */
+  readonly source: Pick<Report, 'tenants' | 'inherit'>
   open: (node: Node, reader: Reader) => Stream
-  onRejection?: (report: Report) => void
+  onRejection: (report: Report) => void
 }
 
 export class Clock {
@@ -64,6 +60,7 @@ export class Node {
   readonly connections = new Set<() => void>()
   readonly #cluster: Cluster
   #rosters!: Rosters
+  #reports!: Reports
   #stored: Delta[][] = []
 
   constructor (cluster: Cluster, id: string) {
@@ -75,14 +72,20 @@ export class Node {
     const { clock: { now }, nodes } = this.#cluster
     const rosters = this.#rosters = new Rosters(() => 6 * consumersMax, now)
     for (const page of this.#stored) rosters.merge(page, 0)
+    this.#reports = new Reports(consumersMax, now)
     this.exchange = new Exchange({
       nodeId: this.id,
-      reports: new Reports(0, now),
+      reports: this.#reports,
       rosters,
       members: () => new Map(nodes.map(({ id }) => [id, id])),
       ask: async (id, query) => nodes.find((node) => node.id === id)!.exchange!.answer(query as Query),
       now,
     }, false)
+  }
+
+  receive (report: Report): void {
+    this.#reports.add(report, () => true)
+    this.exchange!.recorder.report(report, '', () => true)
   }
 
   stop (): void {
@@ -109,18 +112,8 @@ export class Cluster {
   readonly clock = new Clock()
   readonly nodes = ['a', 'b', 'c'].map((id) => new Node(this, id))
   isBalancerUp = true
-  /** The time of the write, once it is made. */
-  writtenAt = Infinity
-  /** The default has one write, which reaches a process when it connects or calls `receive`. */
-  feed: Feed = {
-    open: () => ({
-      state: () => {
-        const hasChange = this.clock.now() >= this.writtenAt
-        return { revision: hasChange ? written : written - 1, hasChange }
-      },
-      close () {},
-    }),
-  }
+  /** Set this before the first process starts. */
+  feed!: Feed
 
   /** Each election starts a term. */
   term = 1
@@ -147,18 +140,6 @@ export class Cluster {
     this.#leader = this.up.find((node) => node !== this.#leader)!
     this.#electedAt = this.clock.now() + 2000
     this.term++
-  }
-
-  async judge (node: Node, rules: Rules): Promise<Verdict> {
-    const { attendance } = await node.exchange!.census(0, 'progress')
-    const presences = await attendance.list(() => true)
-    const processes = presences.map(({ report, startedAt, reportedAt, end }): Process => {
-      const { name, instance, revision, rejected } = report
-      const values = rejected === undefined ? revision < written ? 'late' : 'applied' : 'rejected'
-      const program = programOf(report)
-      return { tenant: 'acme', name, instance, program, startedAt, reportedAt, end, values, revision, wasUnwell: false }
-    })
-    return judge({ now: this.clock.now(), writtenAt: this.writtenAt, isRepeat: false, processes, gaps: [] }, rules)
   }
 
   async #tick (): Promise<void> {

@@ -109,8 +109,7 @@ class Process {
       name,
       instance: hasStableNames ? `${name}-${slot.number}` : id,
       streamKey: processKey(1, null, id),
-      tenants: [1],
-      inherit: false,
+      ...fleet.cluster.feed.source,
       revision: 0,
       intervalSeconds: Math.max(5, Math.ceil(size / 3 / 200)),
     }
@@ -201,7 +200,7 @@ class Process {
     if (!cluster.isBalancerUp) return this.#retry()
     const node = random.pick(cluster.up)
     const { exchange } = node
-    const endStream = exchange!.recorder.openStream(this.#report.streamKey!, [1], '')
+    const endStream = exchange!.recorder.openStream(this.#report.streamKey!, this.#report.tenants, '')
     const stream = cluster.feed.open(node, { report: this.#report, receive: () => this.receive() })
     const close = (): void => {
       stream.close()
@@ -227,8 +226,8 @@ class Process {
 
   #send (fields: Partial<Report> = {}): void {
     if (this.#connection === null || this.#hasEnded || !this.#isOpen) return
-    this.#connection.node.exchange!.recorder.report({ ...this.#report, ...fields }, '', () => true)
-    if (this.#report.rejected !== undefined) this.#fleet.cluster.feed.onRejection?.(this.#report)
+    this.#connection.node.receive({ ...this.#report, ...fields })
+    if (this.#report.rejected !== undefined) this.#fleet.cluster.feed.onRejection(this.#report)
     const number = ++this.#reports
     this.#after(this.#report.intervalSeconds * 1000, () => { if (number === this.#reports) this.#send() })
   }

@@ -1,8 +1,8 @@
-/* A whole rollout with percentages, from the first canary to the watch of the last write. */
+/* A whole rollout with percentages or a ring, from the first canary to the watch of the last write. */
 import { isRolling, isWatched, type ProposalRecord } from '../../../model/proposal-record.ts'
 import { Random } from '../../support/random.ts'
 import { Cluster } from './cluster.ts'
-import { Rollouts } from './rollouts.ts'
+import { ring, Rollouts, type RolloutOptions } from './rollouts.ts'
 import { startScene, type Scene } from './scene.ts'
 
 export interface RolloutResult extends Pick<Scene, 'harm' | 'harmsAll'> {
@@ -21,15 +21,17 @@ export interface RolloutResult extends Pick<Scene, 'harm' | 'harmsAll'> {
 const stageLists = [['5%'], ['5%', '25%'], ['10%', '50%']]
 
 /** @param isBad the change harms half of the processes, or all */
-export async function runRollout (seed: number, size: number, isBad: boolean): Promise<RolloutResult> {
+export async function runRollout (
+  seed: number, size: number, isBad: boolean, options: RolloutOptions = {}
+): Promise<RolloutResult> {
   const random = new Random(seed * 7919 + size)
   const cluster = new Cluster()
   const { clock } = cluster
-  const rollouts = await Rollouts.open(cluster, random)
+  const rollouts = await Rollouts.open(cluster, random, options)
   const { fleets, bakeMs, harm, harmsAll, facts } = await startScene(cluster, random, size, isBad)
-  const stages = random.pick(stageLists)
+  const stages = options.isInRing ? [ring] : random.pick(stageLists)
   const startedAt = clock.now()
-  await rollouts.start(stages.map((ring) => ({ ring, seconds: bakeMs / 1000 / stages.length })))
+  await rollouts.start(stages.map((name) => ({ ring: name, seconds: bakeMs / 1000 / stages.length })))
   while (resultOf(rollouts.record) === 'undecided' && clock.now() < startedAt + 4 * 3_600_000) await clock.pass(1000)
   const { record } = rollouts
   const seconds = (clock.now() - startedAt) / 1000
@@ -37,9 +39,7 @@ export async function runRollout (seed: number, size: number, isBad: boolean): P
   const isSplit = fleets.flatMap(({ slots }) => slots).some(({ process }) => (
     process?.isUpToDate === true && process.hasChange !== (record.state === 'applied')))
   const [{ exposed, hasLostLast }] = fleets
-  const events = record.events.slice(1).map(({ type, timestamp, reason }) => (
-    `${Math.round((timestamp - startedAt) / 1000)} s ${type}${reason === undefined ? '' : ` (${reason})`}`))
-  const text = `${events.join(', ')} ${JSON.stringify({ seed, ...facts, stages, exposed })}`
+  const text = `${rollouts.describeEvents()} ${JSON.stringify({ seed, ...facts, stages, exposed })}`
   return { result: resultOf(record), seconds, harm, harmsAll, exposed, hasLostLast, isSplit, text }
 }
 

@@ -1,11 +1,12 @@
-import type { ProposalRecord } from '../../../model/proposal-record.ts'
-import type { StageRequest } from '../../../model/rollout.ts'
+import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
+import { hasStarted, type StageRequest } from '../../../model/rollout.ts'
 import { refusedParts } from '../../../model/trial.ts'
 import type { Command, CommandDraft, Operation, Outcome } from '../../../model/types.ts'
 import { Inquiries, type VerdictQuery } from '../../../plugins/consumers/inquiries.ts'
 import type { Report } from '../../../plugins/consumers/reports.ts'
 import { pickOf, programOf } from '../../../plugins/consumers/sighting.ts'
 import { Tail } from '../../../plugins/feed/tail.ts'
+import type { LeaderContext } from '../../../plugins/proposals/keeper.ts'
 import { RolloutAlarms } from '../../../plugins/rollouts/alarms.ts'
 import { RolloutDriver } from '../../../plugins/rollouts/driver.ts'
 import { TrialDelivery } from '../../../plugins/trials/delivery.ts'
@@ -24,8 +25,19 @@ const admissionMs = 1500
 
 const place = { tenant: 'acme', collection: 'env' }
 
+export const ring = 'canary'
+const ringTenant = `${place.tenant}/${ring}`
+
+export interface RolloutOptions {
+  /** The processes read the ring instead of its parent. */
+  isInRing?: boolean
+  /** Returns a function that replaces `propose`, and sees each write of the cluster. */
+  observe?: (context: LeaderContext) => LeaderContext['propose']
+}
+
 /** The real driver, alarms, verdict and delivery of trials. All nodes share one database, and a write takes no time. */
 export class Rollouts implements Feed {
+  readonly #isInRing: boolean
   readonly #cluster: Cluster
   readonly #random: Random
   readonly #database: Database
@@ -36,20 +48,26 @@ export class Rollouts implements Feed {
   /** Each function updates one stream. */
   readonly #streams = new Set<(isWrite: boolean) => void>()
 
-  private constructor (cluster: Cluster, random: Random, database: Database) {
+  private constructor (cluster: Cluster, random: Random, database: Database, options: RolloutOptions) {
+    const { isInRing = false, observe = ({ propose }) => propose } = options
     const { now } = cluster.clock
     const effects = new Effects(database)
+    this.#isInRing = isInRing
     this.#cluster = cluster
     this.#random = random
     this.#database = database
     this.#tail = new Tail(0, 1e7)
     this.#delivery = new TrialDelivery(database, effects)
-    const context = {
+    const leader: LeaderContext = {
       database,
       now,
       time: now,
       leaderTerm: () => cluster.leader && cluster.term,
-      propose: (write: CommandDraft) => this.#apply(write),
+      propose: (write) => this.#apply(write),
+    }
+    const context = {
+      ...leader,
+      propose: observe(leader),
       judge: (_: string, query: VerdictQuery) => this.#inquiries().judge(query),
     }
     const viewContext: ViewContext = { database, time: now, members: (_, scope) => this.#inquiries().members(scope) }
@@ -69,18 +87,32 @@ export class Rollouts implements Feed {
   }
 
   /** Becomes the feed of the cluster. */
-  static async open (cluster: Cluster, random: Random): Promise<Rollouts> {
-    const rollouts = cluster.feed = new Rollouts(cluster, random, await Database.open(new MemoryStore()))
+  static async open (cluster: Cluster, random: Random, options: RolloutOptions = {}): Promise<Rollouts> {
+    const rollouts = cluster.feed = new Rollouts(cluster, random, await Database.open(new MemoryStore()), options)
     const then: Operation[] = [{ type: 'tenant-create', tenant: place.tenant }, { type: 'collection-create', ...place }, put('old')]
-    // The tenant gets the id 1, which the processes report.
+    if (options.isInRing) then.push({ type: 'tenant-create', tenant: ringTenant, ring: true })
     await rollouts.#apply({ kind: 'bootstrap', clusterId: 'weather' })
     await rollouts.#apply({ kind: 'cluster-version', version: 4 })
     await rollouts.#apply({ kind: 'write', compare: [], then })
     return rollouts
   }
 
+  get source (): Feed['source'] {
+    const tenant = this.#isInRing ? ringTenant : place.tenant
+    return { tenants: [...this.#database.catalog.tenantByName(tenant)!.path], inherit: this.#isInRing }
+  }
+
   get record (): ProposalRecord {
     return this.#database.proposals.byId.get(1)!
+  }
+
+  /** Lists the events since the start, for a failure. */
+  describeEvents (): string {
+    const [start, ...events] = this.record.events
+    return events.map(({ type, timestamp, reason }) => {
+      const seconds = Math.round((timestamp - start!.timestamp) / 1000)
+      return `${seconds} s ${type}${reason === undefined ? '' : ` (${reason})`}`
+    }).join(', ')
   }
 
   async start (stages: StageRequest[]): Promise<void> {
@@ -91,8 +123,9 @@ export class Rollouts implements Feed {
   open (node: Node, { report, receive }: Reader): Stream {
     const { clock } = this.#cluster
     const { recorder } = node.exchange!
+    const { tenants: path, inherit } = this.source
     const key = report.streamKey!
-    const pick = pickOf(1, key)
+    const pick = pickOf(path.at(-1)!, key)
     const isNew = recorder.announce({ ...report, intervalSeconds: 1 }, '', pick)
     let [state, trial, isClosed]: [State | null, string | undefined, boolean] = [null, undefined, false]
     let lines: ReturnType<TrialDelivery['open']> | undefined
@@ -102,9 +135,9 @@ export class Rollouts implements Feed {
     }
     const read = async (): Promise<void> => {
       if (isClosed) return
-      lines ??= this.#delivery.open({ pick, path: [1], inherit: false, inTurn: (action) => action(), onTrial })
+      lines ??= this.#delivery.open({ pick, path, inherit, inTurn: (action) => action(), onTrial })
       while (lines.isDue()) await lines.next()
-      state = { revision: this.#database.revision, trial, hasChange: trial !== undefined || this.record?.state === 'applied' }
+      state = { revision: this.#database.revision, trial, hasChange: trial !== undefined || this.#isChangeWritten }
       receive()
     }
     const update = (isWrite: boolean): void => {
@@ -126,7 +159,15 @@ export class Rollouts implements Feed {
 
   onRejection (report: Report): void {
     const [part] = refusedParts(report)
-    if (part !== undefined) this.#alarms.addRefusal(part, { ...report })
+    if (part === undefined) this.#alarms.add(report.tenants)
+    else this.#alarms.addRefusal(part, { ...report })
+  }
+
+  /** True if the tenant of the processes has the new value, also as an override. */
+  get #isChangeWritten (): boolean {
+    const record = this.#database.proposals.byId.get(1)
+    if (record === undefined) return false
+    return record.state === 'applied' || (this.#isInRing && isRolling(record) && record.rollout!.stages.some(hasStarted))
   }
 
   async #tick (): Promise<void> {

@@ -1,6 +1,6 @@
 import { test } from 'tap'
 import { seeds } from '../../support/seed.ts'
-import { runRingStage, type RingResult } from './ring-stage.ts'
+import { runRingStage, type RingResult } from './rings.ts'
 
 async function resultsOf (isBad: boolean, count: number): Promise<RingResult[]> {
   const results: RingResult[] = []
