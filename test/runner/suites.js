@@ -10,7 +10,8 @@ const folders = {
   slow: [
     'clients/contract', 'clients/go', 'clients/python', 'test/cluster', 'test/crash', 'test/delivery/model', 'test/delivery/weather',
     'test/formats',
-    'test/fuzz', 'test/raft/conformance', 'test/runner', 'test/simulation', 'test/stalled-clients',
+    'test/fuzz', 'test/raft/conformance', 'test/rollouts/transcripts', 'test/runner', 'test/simulation',
+    'test/stalled-clients',
   ],
   ecosystem: [
     'clients/java', 'clients/spring', 'test/bench', 'test/console', 'test/deploy', 'test/discovery/network',
