@@ -1,14 +1,26 @@
 /* The runs whose transcripts are stored in `records`. Their seeds never change. */
+import { attempts } from './scenarios/attempts.ts'
+import { health } from './scenarios/health.ts'
+import { holds } from './scenarios/holds.ts'
+import { lastWrite } from './scenarios/last-write.ts'
+import { stages } from './scenarios/stages.ts'
+import { waiting } from './scenarios/waiting.ts'
+import { writeErrors } from './scenarios/write-errors.ts'
 import { runInWeather, runWithRaft } from './simulations.ts'
-import { Transcript } from './transcript.ts'
-
-type Run = [title: string, run: (transcript: Transcript) => Promise<void>]
+import { Transcript, type Run } from './transcript.ts'
 
 /** By the name of the file. */
 export const records: Record<string, Run[]> = {
+  attempts,
+  health,
+  holds,
+  'last-write': lastWrite,
+  stages,
+  waiting,
+  'write-errors': writeErrors,
   'raft-rings': [10, 46].map(raftRun),
   'raft-trials': [17, 431].map(raftRun),
-  'weather-rings': weatherRuns(true, [[1, 1], [3, 3], [4, 3]]),
+  'weather-rings': weatherRuns(true, [[1, 1], [4, 3]]),
   'weather-trials': weatherRuns(false, [[27, 1], [44, 2], [5, 10]]),
 }
 

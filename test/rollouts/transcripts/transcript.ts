@@ -3,9 +3,12 @@ import type { Rollout, Stage } from '../../../model/rollout.ts'
 import type { WriteDraft } from '../../../model/types.ts'
 import type { LeaderContext } from '../../../plugins/proposals/keeper.ts'
 
+export type Run = [title: string, run: (transcript: Transcript) => Promise<void>]
+
 /**
  * One line for each step that the cluster proposes: the seconds since the first line, the id of the
  * rollout, the event, and what the step stores. A failed write ends with `=>` and its error.
+ * The actions of a script start with `--`.
  */
 export class Transcript {
   readonly #lines: string[] = []
@@ -63,6 +66,11 @@ function factsOf (rollout: Rollout): string[] {
   ].filter((fact) => fact !== false)
 }
 
-function describeStage ({ ring, state, bakedMs }: Stage): string {
-  return bakedMs === 0 ? `${ring} ${state}` : `${ring} ${state} ${bakedMs / 1000}`
+function describeStage ({ ring, rings, state, bakedMs, habits }: Stage): string {
+  return [
+    `${ring} ${state}`,
+    bakedMs > 0 && bakedMs / 1000,
+    rings.some(({ isIdle }) => isIdle) && '+idle',
+    habits !== undefined && '+habits',
+  ].filter(Boolean).join(' ')
 }
