@@ -1,4 +1,7 @@
-/* Sorts the processes that a rollout reaches into those that have its trial, can get it, and cannot. */
+/*
+ * Sorts the processes that a rollout reaches into those that have its trial, can get it, and
+ * cannot. A crew has the processes of one program, and a unit is one process with its forks.
+ */
 import { groupBy } from '../../lib/group-by.ts'
 import { partsOf, trialLimits, type Trial, type UntriedCause } from '../../model/trial.ts'
 import { partiesOf } from '../../model/verdict/parties.ts'
@@ -8,35 +11,42 @@ import type { Member } from '../consumers/members.ts'
 
 /** A process with its forks. They get a trial together. */
 export interface Unit {
+  /** The id by which a trial names these processes. */
   pick: string
   members: Member[]
   /** The oldest running member, or else the one that has ended last. */
   head: Member
 }
 
+/** A position in a program that has the trial. One unit after the other fills it. */
 export interface TrialPlace {
-  /** The last one has the trial. */
+  /** The units that have filled it, oldest first. Never empty. The last one has the trial. */
   picks: string[]
-  /** Undefined if no node knows the process of the last pick. */
+  /** The unit of the last pick. Undefined if no node knows its process. */
   unit: Unit | undefined
 }
 
 /** The processes of one program that count together. See `partiesOf`. */
 export interface Crew {
+  /** Not unique: a program whose processes have several owners can have several crews. */
   program: string
   /** Any of the processes, for the names. */
   sample: Member
+  /** By pick. Includes the units that have ended. */
   units: Map<string, Unit>
+  /** Empty until a wave has picked a process of this crew. */
   places: TrialPlace[]
   /** Running and well, without a place. The best canary comes first. */
   free: Unit[]
   /** Those that could be free if they had reported. */
   opening: Unit[]
+  /** Running without a place, and unable to get one. They get only the last write. */
   untried: Array<{ member: Member, cause: UntriedCause }>
   /** Processes are reconnecting, and none is running. */
   isAwaited: boolean
   /** A quarter of the processes without the trial have crashed since its start. */
   isDisturbed: boolean
+  /** Has `lifeMs` and `saysGoodbye` only if the processes usually end by themselves. */
   habit: Omit<Habit, 'program'>
 }
 
@@ -47,23 +57,19 @@ export interface Reached {
   oversized: ReadonlySet<Member>
 }
 
-/** @param startedAt the start of the trial on the clock of the members */
+/**
+ * @param trial undefined before the first wave
+ * @param startedAt the start of the trial on the clock of the members
+ */
 export function crewsOf (reached: Reached, trial: Trial | undefined, startedAt: number): Crew[] {
-  const crews = partiesOf(reached.members, startedAt).map((members) => crewOf(members, reached, startedAt))
-  for (const [program, own] of groupBy(crews, (crew) => crew.program)) {
-    for (const text of trial !== undefined && Object.hasOwn(trial.places, program) ? trial.places[program]! : []) {
-      const picks = text.split(' ')
-      const crew = own.find(({ units }) => units.has(picks.at(-1)!)) ?? own[0]!
-      crew.places.push({ picks, unit: crew.units.get(picks.at(-1)!) })
-    }
+  const parties = partiesOf(reached.members, startedAt)
+  const crews = parties.map((members) => crewOf(members, reached, startedAt))
+  if (trial === undefined) return crews
+
+  for (const [program, ownCrews] of groupBy(crews, (crew) => crew.program)) {
+    if (Object.hasOwn(trial.places, program)) assignPlaces(ownCrews, trial.places[program]!)
   }
-  for (const crew of crews) {
-    const picked = new Set(crew.places.map(({ picks }) => picks.at(-1)!))
-    const isUnpicked = ({ pick }: { pick?: string | undefined }): boolean => !picked.has(pick!)
-    crew.free = crew.free.filter(isUnpicked)
-    crew.opening = crew.opening.filter(isUnpicked)
-    crew.untried = crew.untried.filter(({ member }) => isUnpicked(member))
-  }
+  for (const crew of crews) removePicked(crew)
   return crews
 }
 
@@ -71,32 +77,39 @@ export function isRunning (unit: Unit | undefined): boolean {
   return unit !== undefined && unit.head.end === undefined
 }
 
+/** Gives each stored place of one program to the crew that has its process. */
+function assignPlaces (crews: Crew[], storedPlaces: string[]): void {
+  for (const stored of storedPlaces) {
+    const picks = stored.split(' ')
+    const currentPick = picks.at(-1)!
+    // The place of an unknown process still needs a crew, which can then move or give it up.
+    const crew = crews.find(({ units }) => units.has(currentPick)) ?? crews[0]!
+    crew.places.push({ picks, unit: crew.units.get(currentPick) })
+  }
+}
+
+/** A process with a place is not in any other list of its crew. */
+function removePicked (crew: Crew): void {
+  const picked = new Set<string | undefined>(crew.places.map(({ picks }) => picks.at(-1)))
+  crew.free = crew.free.filter(({ pick }) => !picked.has(pick))
+  crew.opening = crew.opening.filter(({ pick }) => !picked.has(pick))
+  crew.untried = crew.untried.filter(({ member }) => !picked.has(member.pick))
+}
+
+/** Returns a crew without places. */
 function crewOf (members: Member[], { now, oversized }: Reached, startedAt: number): Crew {
-  // An end with a trial says nothing about the usual life of a program.
-  const control = members.filter(({ end, sentTrial, isOpening }) => (
-    !isOpening && (end === undefined || sentTrial === undefined)))
+  const control = members.filter(isInControlGroup)
   const running = control.filter(({ end }) => end === undefined)
   const examined = examineAt(control, now, now)
-  const unwell = new Set(examined?.standings.flatMap(({ wasUnwell, process }) => wasUnwell ? process : []))
-  const causeOf = (member: Member): UntriedCause | undefined => {
-    if (member.pick === undefined) return 'library'
-    if (oversized.has(member)) return 'too-large'
-    return examined?.isJob ? 'job' : member.wasUnwell || unwell.has(member) ? 'unwell' : undefined
-  }
-  const untried = running.flatMap((member) => causeOf(member) === undefined ? [] : { member, cause: causeOf(member)! })
+
+  const untried = untriedOf(running, examined, oversized)
+  // One untried member excludes its whole unit, because forks get a trial together.
   const excluded = new Set(untried.map(({ member }) => member.pick))
   const units = unitsOf(members)
   const fit = [...units.values()].filter((unit) => isRunning(unit) && !excluded.has(unit.pick))
-  const others = control.filter(({ sentTrial }) => sentTrial === undefined)
-  const crashes = others.filter(({ end }) => (end?.how === 'lost' || end?.how === 'failed') && end.at > startedAt).length
-  const survivors = others.filter(({ end }) => end === undefined).length
-  // Since the start, the control lacks the processes of the picked places. The rosters forget the earlier ends.
-  const earlier = members.filter(({ end, sentTrial, isOpening, startedAt: since }) => (
-    !isOpening && since <= startedAt && (sentTrial === undefined || (end?.at ?? Infinity) > startedAt)))
-  const usual = examineAt(earlier, startedAt, now)?.habit
-  const { lifeMs, saysGoodbye = false } = (usual?.lifeMs === undefined ? examined?.habit : usual) ?? {}
-  const isReconnecting = ({ end, pick }: Process & Partial<Member>): boolean => (
-    pick !== undefined && end !== undefined && (end.how === 'missing' || now < end.awaitedUntil))
+
+  const habit = habitOf(members, examined, startedAt, now)
+  const usuallyKeepsRunning = habit.lifeMs === undefined
   return {
     program: members[0]!.program,
     sample: members[0]!,
@@ -105,31 +118,132 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
     free: fit.filter(({ head }) => !head.isOpening).sort(byPreference),
     opening: fit.filter(({ head }) => head.isOpening),
     untried,
-    isAwaited: running.length === 0 && examined?.isJob === false &&
-      examined.standings.some(({ process, wasUnwell }) => !wasUnwell && isReconnecting(process)),
-    isDisturbed: lifeMs === undefined && crashes > 0 && 4 * crashes >= survivors,
-    habit: { unwell: 0, ...lifeMs !== undefined && { lifeMs, saysGoodbye } },
+    isAwaited: running.length === 0 && expectsReturn(examined, now),
+    isDisturbed: usuallyKeepsRunning && hasCrashesWithoutTrial(control, startedAt),
+    habit,
   }
 }
 
-/** Returns null if no process had ended at that time. */
+/** The control group shows the usual life of a program. An end with a trial says nothing of it. */
+function isInControlGroup ({ end, sentTrial, isOpening }: Member): boolean {
+  const hasEndedWithTrial = end !== undefined && sentTrial !== undefined
+  return !isOpening && !hasEndedWithTrial
+}
+
+function untriedOf (
+  running: Member[], examined: Program | null, oversized: ReadonlySet<Member>
+): Crew['untried'] {
+  const inUnwellPlace = new Set<Process>()
+  for (const { process, wasUnwell } of examined?.standings ?? []) {
+    if (wasUnwell) inUnwellPlace.add(process)
+  }
+
+  function causeOf (member: Member): UntriedCause | undefined {
+    // Only a library that supports trials sends a pick.
+    if (member.pick === undefined) return 'library'
+    if (oversized.has(member)) return 'too-large'
+    if (examined?.isJob) return 'job'
+    if (member.wasUnwell || inUnwellPlace.has(member)) return 'unwell'
+    return undefined
+  }
+
+  const untried: Crew['untried'] = []
+  for (const member of running) {
+    const cause = causeOf(member)
+    if (cause !== undefined) untried.push({ member, cause })
+  }
+  return untried
+}
+
+/**
+ * Returns how the processes ended before the trial, or else how the control group ends now.
+ *
+ * Each source can lack the evidence. The control group loses the processes of the picked places at
+ * the start of the trial, and the rosters forget the earlier ends.
+ */
+function habitOf (
+  members: Member[], examinedNow: Program | null, startedAt: number, now: number
+): Crew['habit'] {
+  const earlier = members.filter((member) => wasInControlGroupAt(member, startedAt))
+  const habitAtStart = examineAt(earlier, startedAt, now)?.habit
+  const habit = habitAtStart?.lifeMs === undefined ? examinedNow?.habit : habitAtStart
+  if (habit?.lifeMs === undefined) return { unwell: 0 }
+  return { unwell: 0, lifeMs: habit.lifeMs, saysGoodbye: habit.saysGoodbye ?? false }
+}
+
+function wasInControlGroupAt (member: Member, time: number): boolean {
+  const { startedAt, end, sentTrial, isOpening } = member
+  const hadEndedWithTrial = end !== undefined && end.at <= time && sentTrial !== undefined
+  return !isOpening && startedAt <= time && !hadEndedWithTrial
+}
+
+/** Returns true if a well process of a service is reconnecting, and could then get the trial. */
+function expectsReturn (examined: Program | null, now: number): boolean {
+  if (examined === null || examined.isJob) return false
+  return examined.standings.some(({ process, wasUnwell }) => {
+    const { end, pick } = process as Member
+    if (wasUnwell || pick === undefined || end === undefined) return false
+    return end.how === 'missing' || now < end.awaitedUntil
+  })
+}
+
+/** Returns true if, among the processes without any trial, there is a crash for four survivors. */
+function hasCrashesWithoutTrial (control: Member[], since: number): boolean {
+  let crashes = 0
+  let survivors = 0
+  for (const { end, sentTrial } of control) {
+    if (sentTrial !== undefined) continue
+    const hasCrashed = end?.how === 'lost' || end?.how === 'failed'
+    if (end === undefined) survivors++
+    else if (hasCrashed && end.at > since) crashes++
+  }
+  return crashes > 0 && 4 * crashes >= survivors
+}
+
+/** Examines a program as for a write at `writtenAt`. Returns null if no process had ended then. */
 function examineAt (processes: Member[], writtenAt: number, now: number): Program | null {
-  if (!processes.some(({ end }) => end !== undefined && Math.min(end.at, now) <= writtenAt)) return null
-  return examine(processes, { now, writtenAt, isRepeat: false, processes, gaps: [] }, { bakeMs: 0, watchedMs: 0 })
+  const hadEnded = ({ end }: Member): boolean => (
+    end !== undefined && Math.min(end.at, now) <= writtenAt)
+  if (!processes.some(hadEnded)) return null
+  const facts = { now, writtenAt, isRepeat: false, processes, gaps: [] }
+  return examine(processes, facts, { bakeMs: 0, watchedMs: 0 })
 }
 
 function unitsOf (members: Member[]): Map<string, Unit> {
-  const byPick = groupBy(members.filter(({ pick }) => pick !== undefined), ({ pick }) => pick!)
-  const orderOf = ({ end, startedAt }: Member): number => (
-    end === undefined ? startedAt - Number.MAX_SAFE_INTEGER : -end.at)
-  return new Map([...byPick].map(([pick, own]) => (
-    [pick, { pick, members: own, head: own.reduce((head, each) => orderOf(each) < orderOf(head) ? each : head) }])))
+  const units = new Map<string, Unit>()
+  for (const member of members) {
+    const { pick } = member
+    if (pick === undefined) continue
+    const unit = units.get(pick)
+    if (unit === undefined) {
+      units.set(pick, { pick, members: [member], head: member })
+      continue
+    }
+    unit.members.push(member)
+    if (headRankOf(member) < headRankOf(unit.head)) unit.head = member
+  }
+  return units
 }
 
-/** Rollouts share their canaries, so that the other processes stay well. A scale-down removes new processes first. */
-function byPreference ({ head: a, pick }: Unit, { head: b, pick: other }: Unit): number {
+/** The member with the lowest rank is the head. The offset puts the running ones first. */
+function headRankOf ({ startedAt, end }: Member): number {
+  if (end === undefined) return startedAt - Number.MAX_SAFE_INTEGER
+  return -end.at
+}
+
+/** Sorts the best canary first. */
+function byPreference (a: Unit, b: Unit): number {
+  const rankDifference = canaryRankOf(a.head) - canaryRankOf(b.head)
+  if (rankDifference !== 0) return rankDifference
+  // A scale-down removes new processes first, so an old one is more likely to stay.
+  if (a.head.startedAt !== b.head.startedAt) return a.head.startedAt - b.head.startedAt
+  return a.pick < b.pick ? -1 : 1
+}
+
+function canaryRankOf ({ sentTrial }: Member): number {
+  if (sentTrial === undefined) return 1
+  // Rollouts share their canaries, so that the other processes stay well.
+  if (partsOf(sentTrial).length < trialLimits.rollouts) return 0
   // A process with the most trials gets a further one only when another ends.
-  const rankOf = ({ sentTrial }: Member): number => (
-    sentTrial === undefined ? 1 : partsOf(sentTrial).length < trialLimits.rollouts ? 0 : 2)
-  return rankOf(a) - rankOf(b) || a.startedAt - b.startedAt || (pick < other ? -1 : 1)
+  return 2
 }

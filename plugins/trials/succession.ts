@@ -9,70 +9,136 @@ import { isRunning, type Crew, type TrialPlace, type Unit } from './crews.ts'
 /** A proxy can pass on the end of a connection this much later than the start of the next one. */
 const noticeMs = 2000
 
+/** The moves of one program in one stage. A goodbye is weaker evidence of harm than a loss. */
+const movesMax = { afterLoss: 1, afterGoodbye: 2 }
+
 /** Returns true if the process of a place is gone, and no new one is about to take it. */
 export function isAbandoned ({ unit }: Pick<TrialPlace, 'unit'>, now: number): boolean {
-  const end = unit?.head.end
-  if (end === undefined) return unit === undefined
-  return end.how !== 'missing' && now >= Math.max(end.awaitedUntil, end.quietSince + absentMs)
+  if (unit === undefined) return true
+  const { end } = unit.head
+  // A missing process was on a node that is down, and may still run.
+  if (end === undefined || end.how === 'missing') return false
+  return now >= Math.max(end.awaitedUntil, end.quietSince + absentMs)
 }
 
 /**
- * Gives each empty place to a process that was started to replace its last one. Returns true after a change.
+ * Gives each vacant place to a process that was started to replace its last one. Returns true after
+ * a change.
  *
  * @param startedAt the start of the trial
  */
-export function inherit (crew: Crew, startedAt: number): boolean {
-  const vacant = crew.places.filter(({ unit }) => unit?.head.end !== undefined && unit.head.end.how !== 'missing')
+export function fillWithSuccessors (crew: Crew, startedAt: number): boolean {
+  const vacant = crew.places.filter(isVacant)
   if (vacant.length === 0) return false
-  // A process that was running when the program got its first canary replaces none.
-  const times = crew.places.flatMap(({ picks }) => picks.flatMap((pick) => crew.units.get(pick)?.head.trialAt ?? []))
-  const triedAt = Math.max(startedAt, times.toSorted((a, b) => a - b)[0] ?? 0)
-  const newcomers = new Set([...crew.opening, ...crew.free].filter(({ head }) => head.startedAt > triedAt))
-  const count = newcomers.size
-  if (count === 0) return false
+  const newcomers = newcomersOf(crew, startedAt)
+  if (newcomers.size === 0) return false
   const successors = successorsIn(crew, startedAt)
-  const isSuccessor = (ended: Member, { head }: Unit): boolean => (
-    successors.get(ended) === head && head.startedAt >= ended.end!.at - surgeMs)
-  // In a large program, the order of starts says little. An older process or the last healthy one must stay as it is.
-  const canStandIn = (ended: Member, unit: Unit): boolean => (
-    unit.head.startedAt >= ended.end!.at - noticeMs && crew.free.some((other) => other !== unit))
+
+  function isSuccessor (ended: Member, { head }: Unit): boolean {
+    return successors.get(ended) === head && head.startedAt >= ended.end!.at - surgeMs
+  }
+
+  /** In a large program, the order of starts says little, so another new process is as good. */
+  function canStandIn (ended: Member, unit: Unit): boolean {
+    // An older process or the last healthy one must stay as it is.
+    const isNew = unit.head.startedAt >= ended.end!.at - noticeMs
+    return isNew && crew.free.some((other) => other !== unit)
+  }
+
+  let isChanged = false
+  // All successors get their places first, so that none of them stands in for another.
   for (const fits of [isSuccessor, canStandIn]) {
-    for (const place of vacant.filter(({ unit }) => !isRunning(unit))) {
-      const heir = [...newcomers].find((unit) => fits(place.unit!.head, unit))
-      if (heir === undefined) continue
-      newcomers.delete(heir)
-      occupy(crew, place, heir)
+    for (const place of vacant) {
+      if (isRunning(place.unit)) continue
+      const ended = place.unit!.head
+      const newcomer = [...newcomers].find((unit) => fits(ended, unit))
+      if (newcomer === undefined) continue
+      newcomers.delete(newcomer)
+      occupy(crew, place, newcomer)
+      isChanged = true
     }
   }
-  return newcomers.size < count
+  return isChanged
 }
 
 /**
- * Moves the trial to another process if one loss would otherwise decide the verdict. Returns true if it has.
+ * Moves the trial to another process if one loss would otherwise decide the verdict. Returns true
+ * if it has.
  *
- * @param moves the earlier moves of the program in this stage. A goodbye is weaker evidence than a loss.
+ * @param moves the earlier moves of the program in this stage
  */
-export function move (crew: Crew, moves: number, now: number): boolean {
-  const abandoned = crew.places.filter((place) => isAbandoned(place, now))
-  const lost = abandoned.filter(({ unit }) => unit?.head.end!.how !== 'left')
-  const place = lost[0] ?? (abandoned.length === crew.places.length ? abandoned[0] : undefined)
-  if (place === undefined || moves >= (lost.length > 0 ? 1 : 2) || showsHarm(crew, now)) return false
+export function moveTrial (crew: Crew, moves: number, now: number): boolean {
+  const place = placeToMove(crew, moves, now)
+  if (place === undefined || showsHarm(crew, now)) return false
   // The last healthy process must keep the committed values.
   if (crew.free.length < 2) return false
   occupy(crew, place, crew.free[0]!)
   return true
 }
 
-/** Two losses are evidence against the values, and so is the crash of a process that has just got them at its start. */
-export function showsHarm ({ places }: Crew, now: number): boolean {
-  const lost = places.filter((place) => isAbandoned(place, now) && place.unit?.head.end!.how !== 'left')
-  return lost.length > 1 || lost.some(({ picks, unit }) => picks.length > 1 && unit !== undefined && isCrash(unit.head))
+/** Returns true if the lost places of a crew are evidence against the values. */
+export function showsHarm (crew: Crew, now: number): boolean {
+  const lost = crew.places.filter((place) => isLost(place, now))
+  // One loss can be an accident, unless the process got the values at its start and crashed.
+  return lost.length > 1 || lost.some(hasCrashedSuccessor)
 }
 
-/** Returns the last process in the place of each one, as the verdict sees it. It can have started before that end. */
+/** Returns true if the process of a place has said goodbye. */
+export function hasLeft ({ unit }: TrialPlace): boolean {
+  return unit?.head.end?.how === 'left'
+}
+
+/** Returns true if the process of a place is known to have ended. */
+function isVacant ({ unit }: TrialPlace): boolean {
+  const end = unit?.head.end
+  return end !== undefined && end.how !== 'missing'
+}
+
+function isLost (place: TrialPlace, now: number): boolean {
+  return isAbandoned(place, now) && !hasLeft(place)
+}
+
+function hasCrashedSuccessor ({ picks, unit }: TrialPlace): boolean {
+  return picks.length > 1 && unit !== undefined && isCrash(unit.head)
+}
+
+function placeToMove ({ places }: Crew, moves: number, now: number): TrialPlace | undefined {
+  const lost = places.find((place) => isLost(place, now))
+  if (lost !== undefined) return moves < movesMax.afterLoss ? lost : undefined
+  // A goodbye needs a move only if the program has no canary left.
+  const haveAllLeft = places.every((place) => isAbandoned(place, now))
+  return haveAllLeft && moves < movesMax.afterGoodbye ? places[0] : undefined
+}
+
+/** Returns the units without a place that can have been started to replace a picked one. */
+function newcomersOf (crew: Crew, startedAt: number): Set<Unit> {
+  // A process that was running when the program got its first canary replaces none.
+  const triedAt = Math.max(startedAt, firstTrialAt(crew) ?? 0)
+  const candidates = [...crew.opening, ...crew.free]
+  return new Set(candidates.filter(({ head }) => head.startedAt > triedAt))
+}
+
+/** Returns the time at which the first picked process got a trial, if any has. */
+function firstTrialAt ({ places, units }: Crew): number | undefined {
+  let first: number | undefined
+  for (const pick of places.flatMap(({ picks }) => picks)) {
+    const trialAt = units.get(pick)?.head.trialAt
+    if (trialAt !== undefined) first = Math.min(first ?? trialAt, trialAt)
+  }
+  return first
+}
+
+/**
+ * Maps each process to the last one in its place, as the verdict sees it. A successor can have
+ * started before the end of the process that it replaces.
+ */
 function successorsIn ({ units }: Crew, startedAt: number): Map<Process, Process> {
-  const { places } = placesOf([...units.values()].map(({ head }) => head), startedAt)
-  return new Map(places.flatMap((place) => place.map((process) => [process, place.at(-1)!] as const)))
+  const heads = [...units.values()].map(({ head }) => head)
+  const successors = new Map<Process, Process>()
+  for (const place of placesOf(heads, startedAt).places) {
+    for (const process of place) successors.set(process, place.at(-1)!)
+  }
+  return successors
 }
 
 function occupy (crew: Crew, place: TrialPlace, unit: Unit): void {

@@ -3,11 +3,11 @@ import { isStageOf, type Retry, type Stage } from '../../model/rollout.ts'
 import { partsOf, trialLimits, trialPartOf, type Trial } from '../../model/trial.ts'
 import { judge } from '../../model/verdict/judge.ts'
 import { jobMsMax } from '../../model/verdict/program.ts'
-import type { Process, Rules, Verdict } from '../../model/verdict/types.ts'
+import type { Findings, Habit, Process, Rules, Verdict } from '../../model/verdict/types.ts'
 import type { Member, Members } from '../consumers/members.ts'
-import { crewsOf, isRunning, type Crew, type TrialPlace, type Reached } from './crews.ts'
-import { inherit, isAbandoned, move, showsHarm } from './succession.ts'
-import { nextWave, type Goal, type Wave } from './waves.ts'
+import { crewsOf, isRunning, type Crew, type Reached, type TrialPlace, type Unit } from './crews.ts'
+import { fillWithSuccessors, hasLeft, isAbandoned, moveTrial, showsHarm } from './succession.ts'
+import { nextWave, type Goal, type Size, type Wave } from './waves.ts'
 
 export interface TrialFacts extends Members, Reached {
   /** The time of the cluster at `now`. */
@@ -26,39 +26,54 @@ export interface Setback extends Retry {
 /** A younger process can be about to replace another one, so a retry does not count it. */
 const overlapMs = 10_000
 
-/** The processes that one rollout reaches, at one moment. Has no clock and no network, so simulations can run it. */
+/**
+ * The processes that one rollout reaches, at one moment. Has no clock and no network, so
+ * simulations can run it.
+ */
 export class TrialView {
   readonly crews: Crew[]
+  /** Sentences that say why processes can be absent from `crews`. */
   readonly gaps: string[]
-  /** The id of this rollout in the trials of its processes. */
+  /** The id of this rollout in the trials of its processes. Undefined before the first wave. */
   readonly part: string | undefined
   readonly #facts: TrialFacts
+  /** The start of the trial on the clock of the members. Before the first wave, the present. */
   readonly #startedAt: number
+  /** Undefined before the first wave. Includes the changes of `fillPlaces`. */
   #trial: Trial | undefined
 
   constructor (rollout: number, trial: Trial | undefined, facts: TrialFacts) {
+    // The trial has a time of the cluster, and the members have another clock.
+    const ageMs = trial === undefined ? 0 : Math.max(0, facts.time - trial.startedAt)
     this.#facts = facts
     this.#trial = trial
-    this.#startedAt = facts.now - Math.max(0, facts.time - (trial?.startedAt ?? Infinity))
+    this.#startedAt = facts.now - ageMs
     this.gaps = facts.gaps
     this.part = trial && trialPartOf(rollout, trial)
     this.crews = crewsOf(facts, trial, this.#startedAt)
   }
 
-  /** Returns the trial after new processes have taken the empty places, or null if none has. Call this first. */
+  /**
+   * Returns the trial after other processes have taken the empty places, or null if none has. Call
+   * this first, because it changes `crews`.
+   */
   fillPlaces (): Trial | null {
     if (this.#trial === undefined) return null
     const moved = [...this.#trial.moved]
     let isChanged = false
     for (const crew of this.crews) {
-      if (inherit(crew, this.#startedAt)) isChanged = true
+      if (fillWithSuccessors(crew, this.#startedAt)) isChanged = true
       // A process that seems gone may be on a node about which nothing is known.
+      if (this.gaps.length > 0) continue
       const moves = moved.filter((program) => program === crew.program).length
-      if (this.gaps.length > 0 || !move(crew, moves, this.#facts.now)) continue
-      moved.push(crew.program)
-      isChanged = true
+      if (moveTrial(crew, moves, this.#facts.now)) {
+        moved.push(crew.program)
+        isChanged = true
+      }
     }
-    return isChanged ? (this.#trial = { ...this.#nextTrial(), moved }) : null
+    if (!isChanged) return null
+    this.#trial = { ...this.#trialWith(this.crews), moved }
+    return this.#trial
   }
 
   /** Returns true if one of the stages of a rollout is for the readers of a tenant. */
@@ -67,132 +82,240 @@ export class TrialView {
   }
 
   /**
-   * Returns the trial with the next wave, or null if the goal is reached.
+   * Returns the trial with the next wave, or null if the goal or a limit of trials is reached.
    *
    * @param includes selects the programs by the id of their tenant
    */
   nextWave (goal: Goal, includes = (_tenant: number) => true): Wave & { trial: Trial } | null {
-    const { waves = 0, places = {} } = this.#trial ?? {}
-    let room = trialLimits.places - Object.values(places).flat().length
-    const kept = this.crews.map((crew) => crew.places.filter((place) => !isAbandoned(place, this.#facts.now)))
-    const sizes = this.crews.map(({ sample, free }, at) => {
-      const picked = kept[at]!.length
-      return includes(sample.tenantId) ? { size: picked + free.length, picked } : { size: 0, picked: 0 }
+    const { waves = 0, places: storedPlaces = {} } = this.#trial ?? {}
+    let room = trialLimits.places - Object.values(storedPlaces).flat().length
+    if (room <= 0 || waves >= trialLimits.waves) return null
+
+    // A wave drops the abandoned places, so they do not count towards the goal.
+    const crews = this.crews.map((crew) => {
+      const places = crew.places.filter((place) => !isAbandoned(place, this.#facts.now))
+      return { ...crew, places }
     })
-    const wave = room > 0 && waves < trialLimits.waves ? nextWave(sizes, goal) : null
+    const sizes = crews.map(({ sample, places, free }): Size => {
+      if (!includes(sample.tenantId)) return { size: 0, picked: 0 }
+      return { size: places.length + free.length, picked: places.length }
+    })
+    const wave = nextWave(sizes, goal)
     if (wave === null) return null
-    const next = this.crews.map((crew, at) => {
-      const added = crew.free.slice(0, Math.min(room, wave.counts[at]!)).map((unit) => ({ picks: [unit.pick], unit }))
+
+    for (const [at, { places, free }] of crews.entries()) {
+      const added = free.slice(0, Math.min(room, wave.counts[at]!))
+      for (const unit of added) places.push({ picks: [unit.pick], unit })
       room -= added.length
-      return { ...crew, places: [...kept[at]!, ...added] }
-    })
-    return { ...wave, trial: { ...this.#nextTrial(next), waves: waves + 1 } }
+    }
+    return { ...wave, trial: { ...this.#trialWith(crews), waves: waves + 1 } }
   }
 
   /** Judges the processes that have, or have had, the trial. */
   judge (rules: Pick<Rules, 'bakeMs' | 'watchedMs'>): Verdict {
+    const tried = this.crews.filter(hasPlaces)
+    const processes: Process[] = []
+    const habits: Habit[] = []
+    for (const [at, crew] of tried.entries()) {
+      // Each crew counts for itself, so the verdict must see it as a program of its own.
+      const program = String(at)
+      habits.push({ ...crew.habit, program })
+      for (const place of crew.places) processes.push(...this.#processesOf(crew, place, program))
+    }
     const { now, gaps, isReturning = false } = this.#facts
-    const tried = this.crews.filter(({ places }) => places.length > 0)
-    const processes = tried.flatMap((crew, at) => (
-      crew.places.flatMap((place) => this.#processesOf(crew, place, String(at)))))
-    const habits = tried.map(({ habit }, at) => ({ ...habit, program: String(at) }))
     const facts = { now, writtenAt: this.#startedAt, isRepeat: false, processes, gaps, isReturning }
     return judge(facts, { ...rules, habits })
   }
 
-  /** Returns null unless a failure can have another cause than the values, or a program has lost its canaries. */
+  /**
+   * Returns null unless a failure can have another cause than the values, or a program has lost
+   * its canaries.
+   */
   setbackOf (verdict: Verdict): Setback | null {
     const { now } = this.#facts
-    const emptied = this.gaps.length > 0
-      ? []
-      : this.crews.filter((crew) => crew.places.length > 0 && crew.places.every((place) => isAbandoned(place, now)))
-    const suspects = this.crews.filter(({ sample, places }) => places.length > 0 &&
-      verdict.suspects.instances.some(({ tenant, name }) => tenant === sample.tenant && name === sample.name))
-    if (verdict.result === 'bad' && suspects.every((crew) => this.#sharesBlame(crew))) {
-      return { verdict, explanation: 'another rollout can be the cause', isAlone: true, awaits: awaitsOf(suspects, now) }
+    const isBad = verdict.result === 'bad'
+    const suspects = this.crews.filter((crew) => hasPlaces(crew) && isSuspect(crew, verdict))
+
+    if (isBad && suspects.every((crew) => this.#sharesBlame(crew))) {
+      const explanation = 'another rollout can be the cause'
+      return { verdict, explanation, isAlone: true, awaits: awaitsOf(suspects, now) }
     }
+
+    // A process has reported the problem itself, so the ends of others are no excuse.
     if (verdict.cause === 'rejected' || verdict.cause === 'failed') return null
-    if (verdict.result === 'bad' && suspects.every(({ isDisturbed }) => isDisturbed)) {
-      return { verdict, explanation: 'instances without the values have ended too', awaits: awaitsOf(suspects, now) }
+
+    if (isBad && suspects.every(({ isDisturbed }) => isDisturbed)) {
+      const explanation = 'instances without the values have ended too'
+      return { verdict, explanation, awaits: awaitsOf(suspects, now) }
     }
-    const canRetry = (crew: Crew): boolean => (
-      emptied.includes(crew) && !showsHarm(crew, now) && !this.#trial!.moved.includes(crew.program))
-    const isProven = verdict.cause === 'restarts' || (verdict.result === 'bad' && !suspects.every(canRetry))
-    if (isProven || emptied.length === 0) return null
-    const { tenant, name, instance } = emptied[0]!.places[0]!.unit?.head ?? { ...emptied[0]!.sample, instance: '' }
-    const ended = { count: 1, instances: [{ tenant, name, instance, problem: 'has ended with the values' }] }
-    return { verdict: { ...verdict, suspects: ended }, explanation: 'no other instance can take its place', awaits: awaitsOf(emptied, now) }
+
+    // A crash loop is no accident.
+    if (verdict.cause === 'restarts') return null
+
+    const emptied = this.#emptiedCrews()
+    if (emptied.length === 0) return null
+    const canRetry = (crew: Crew): boolean => emptied.includes(crew) && this.#canBeAccident(crew)
+    if (isBad && !suspects.every(canRetry)) return null
+    return {
+      verdict: { ...verdict, suspects: endedCanaryOf(emptied[0]!) },
+      explanation: 'no other instance can take its place',
+      awaits: awaitsOf(emptied, now),
+    }
   }
 
   /** Returns a program that has fewer well processes than a retry needs, or undefined. */
   lacking (awaits: Retry['awaits'] = {}): string | undefined {
-    const crews = groupBy(this.crews, ({ program }) => program)
-    const wellIn = (program: string): number => (crews.get(program) ?? []).flatMap(({ free }) => free)
-      .filter(({ head }) => head.startedAt < this.#facts.now - overlapMs).length
-    return Object.keys(awaits).find((program) => wellIn(program) < awaits[program]!)
+    const crewsByProgram = groupBy(this.crews, ({ program }) => program)
+    const settledBefore = this.#facts.now - overlapMs
+    for (const [program, needed] of Object.entries(awaits)) {
+      const crews = crewsByProgram.get(program) ?? []
+      const free = crews.flatMap((crew) => crew.free)
+      const settled = free.filter(({ head }) => head.startedAt < settledBefore)
+      if (settled.length < needed) return program
+    }
+    return undefined
   }
 
   /** The running processes that have the trial. */
   get picked (): Member[] {
-    return this.crews.flatMap(({ places }) => places.flatMap(({ unit }) => unit?.members ?? []))
-      .filter(({ end }) => end === undefined)
+    const places = this.crews.flatMap((crew) => crew.places)
+    const members = places.flatMap(({ unit }) => unit?.members ?? [])
+    return members.filter(({ end }) => end === undefined)
   }
 
-  #nextTrial (crews: Array<Pick<Crew, 'program' | 'places'>> = this.crews): Trial {
-    const trial = this.#trial ?? { revision: 0, startedAt: 0, steps: 0, waves: 0, places: {}, moved: [] }
+  /** Returns the next step of the trial. A program without a crew keeps its stored places. */
+  #trialWith (crews: Crew[]): Trial {
+    const trial = this.#trial ?? emptyTrial()
     const places = { ...trial.places }
-    for (const [program, own] of groupBy(crews, (crew) => crew.program)) {
-      places[program] = own.flatMap((crew) => crew.places.map(({ picks }) => picks.join(' ')))
-      if (places[program].length === 0) delete places[program]
+    for (const [program, ownCrews] of groupBy(crews, (crew) => crew.program)) {
+      const ownPlaces = ownCrews.flatMap((crew) => crew.places)
+      if (ownPlaces.length === 0) delete places[program]
+      else places[program] = ownPlaces.map(({ picks }) => picks.join(' '))
     }
     return { ...trial, steps: trial.steps + 1, places }
   }
 
-  /** For the verdict, each process of a place starts when it gets the trial. */
+  /** Returns the processes of a place as the verdict must see them. */
   #processesOf ({ units }: Crew, { picks }: TrialPlace, program: string): Process[] {
-    return picks.flatMap((pick, at) => {
+    const processes: Process[] = []
+    for (const [at, pick] of picks.entries()) {
       const unit = units.get(pick)
+      if (unit === undefined) continue
       // It was replaced while it reconnected, and has the committed values again.
-      if (unit === undefined || (at < picks.length - 1 && isRunning(unit))) return []
-      const { head, members } = unit
-      const pickedAt = Math.min(head.end?.at ?? this.#facts.now, ...members.map(({ trialAt = Infinity }) => trialAt))
-      const startOf = ({ startedAt }: Member): number => (
-        startedAt > pickedAt ? startedAt : at === 0 ? Math.min(startedAt, this.#startedAt) : pickedAt)
-      return members.filter(({ end }) => (end?.at ?? Infinity) >= pickedAt).map((member): Process => ({
-        ...member, program, owner: '', startedAt: startOf(member), wasUnwell: false, values: this.#valuesOf(member),
-      }))
-    })
+      const isReplaced = at < picks.length - 1
+      if (isReplaced && isRunning(unit)) continue
+
+      const pickedAt = this.#pickedAt(unit)
+      for (const member of unit.members) {
+        const hasEndedBefore = member.end !== undefined && member.end.at < pickedAt
+        if (hasEndedBefore) continue
+        processes.push({
+          ...member,
+          program,
+          owner: '',
+          startedAt: this.#startInPlace(member, pickedAt, at === 0),
+          wasUnwell: false,
+          values: this.#valuesOf(member),
+        })
+      }
+    }
+    return processes
+  }
+
+  /** Returns when a unit got a trial. If it got none, returns its end or the present. */
+  #pickedAt ({ head, members }: Unit): number {
+    let pickedAt = head.end?.at ?? this.#facts.now
+    for (const { trialAt } of members) {
+      if (trialAt !== undefined) pickedAt = Math.min(pickedAt, trialAt)
+    }
+    return pickedAt
+  }
+
+  /** Returns the start of a process for the verdict, which takes the trial for a write. */
+  #startInPlace ({ startedAt }: Member, pickedAt: number, isFirstPick: boolean): number {
+    // It has had the trial from its start.
+    if (startedAt > pickedAt) return startedAt
+    // The first process of a place must count as running at the time of the write, in any wave.
+    if (isFirstPick) return Math.min(startedAt, this.#startedAt)
+    // A later one must count as the successor, even if it has been running for long.
+    return pickedAt
   }
 
   #valuesOf ({ refused, trial, rejected, end, lacksStream }: Member): Process['values'] {
     if (refused.includes(this.part!)) return 'rejected'
-    // It may have crashed between its first report and its stream, or a late report may hide the cut of that stream.
+    // It may have crashed between its first report and its stream, or a late report may hide the
+    // cut of that stream.
     if (end === undefined && lacksStream === true) return 'late'
     // A later write may be bad only together with the trial.
-    return partsOf(trial).includes(this.part!) && (rejected === undefined || refused.length > 0) ? 'applied' : 'late'
+    const rejectsCommittedValues = rejected !== undefined && refused.length === 0
+    if (rejectsCommittedValues) return 'late'
+    const hasConfirmed = partsOf(trial).includes(this.part!)
+    return hasConfirmed ? 'applied' : 'late'
   }
 
   /** Returns true if each failure of a program came with the trial of another rollout. */
   #sharesBlame ({ places, units }: Crew): boolean {
-    const members = places.flatMap(({ picks }) => picks.flatMap((pick) => units.get(pick)?.members ?? []))
+    const picks = places.flatMap((place) => place.picks)
+    const members = picks.flatMap((pick) => units.get(pick)?.members ?? [])
     const refusing = members.filter(({ refused }) => refused.includes(this.part!))
     if (refusing.length > 0) return refusing.every(({ refused }) => refused.length > 1)
-    return members.some(({ end, sentTrial }) => (
-      end !== undefined && partsOf(sentTrial).some((part) => part !== this.part)))
+    const ended = members.filter(({ end }) => end !== undefined)
+    return ended.some(({ sentTrial }) => partsOf(sentTrial).some((part) => part !== this.part))
+  }
+
+  /** Returns the crews that have lost all their canaries. */
+  #emptiedCrews (): Crew[] {
+    // A process that seems gone may be on a node about which nothing is known.
+    if (this.gaps.length > 0) return []
+    const isEmpty = (place: TrialPlace): boolean => isAbandoned(place, this.#facts.now)
+    return this.crews.filter((crew) => hasPlaces(crew) && crew.places.every(isEmpty))
+  }
+
+  /** Returns true if a crew can have lost its canaries by accident, and had no move yet. */
+  #canBeAccident (crew: Crew): boolean {
+    return !showsHarm(crew, this.#facts.now) && !this.#trial!.moved.includes(crew.program)
   }
 }
 
-/** A retry must not take the last healthy process of a program that has had more. */
+/** The state machine fills in `revision` and `startedAt`. */
+function emptyTrial (): Trial {
+  return { revision: 0, startedAt: 0, steps: 0, waves: 0, places: {}, moved: [] }
+}
+
+function hasPlaces ({ places }: Crew): boolean {
+  return places.length > 0
+}
+
+/** Returns true if a verdict blames an instance of the program of a crew. */
+function isSuspect ({ sample }: Crew, { suspects }: Verdict): boolean {
+  return suspects.instances.some(({ tenant, name }) => (
+    tenant === sample.tenant && name === sample.name))
+}
+
+/** Names the first canary of a crew that has lost all of them. */
+function endedCanaryOf ({ places, sample }: Crew): Findings {
+  const head = places[0]!.unit?.head
+  const { tenant, name } = head ?? sample
+  const instance = head?.instance ?? ''
+  return { count: 1, instances: [{ tenant, name, instance, problem: 'has ended with the values' }] }
+}
+
+/** Returns, by program, the number of well processes that a retry waits for. */
 function awaitsOf (crews: Crew[], now: number): Record<string, number> {
-  return Object.fromEntries(crews.map(({ program, places, units }) => {
-    const picks = new Set(places.flatMap((place) => place.picks))
-    // The others may be reconnecting or restarting at this moment.
-    const others = [...units.values()].filter((unit) => !picks.has(unit.pick) && !isAbandoned({ unit }, now))
-    const hasLeft = places.every(({ unit }) => unit?.head.end?.how === 'left')
-    if (!hasLeft) return [program, Math.min(2, places.length + others.length)]
-    const { startedAt, end, trial } = places[0]!.unit!.head
-    // The first run of a job looks like a service.
-    const isJob = places.length === 1 && others.length === 0 && trial !== undefined && end!.at - startedAt < jobMsMax
-    return [program, isJob ? 0 : 1]
-  }))
+  return Object.fromEntries(crews.map((crew) => [crew.program, awaitedCountOf(crew, now)]))
+}
+
+function awaitedCountOf ({ places, units }: Crew, now: number): number {
+  const picks = new Set(places.flatMap((place) => place.picks))
+  const unpicked = [...units.values()].filter(({ pick }) => !picks.has(pick))
+  // The others may be reconnecting or restarting at this moment.
+  const others = unpicked.filter((unit) => !isAbandoned({ unit }, now))
+  // A retry must not take the last healthy process of a program that has had more.
+  if (!places.every(hasLeft)) return Math.min(2, places.length + others.length)
+
+  // The first run of a job looks like a service. A retry must not wait for its next run.
+  const { startedAt, end, trial } = places[0]!.unit!.head
+  const wasAlone = places.length === 1 && others.length === 0
+  const isJob = wasAlone && trial !== undefined && end!.at - startedAt < jobMsMax
+  return isJob ? 0 : 1
 }
