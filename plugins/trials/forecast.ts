@@ -4,38 +4,65 @@ import { groupBy } from '../../lib/group-by.ts'
 import { isWithin } from '../../model/names.ts'
 import type { ProposalContent } from '../../model/proposal-record.ts'
 import { watchSecondsOf, type Rollout, type Stage } from '../../model/rollout.ts'
-import { partsOf, programsListedMax, type InstanceState, type UntriedCause } from '../../model/trial.ts'
+import {
+  partsOf, programsListedMax, type InstanceState, type UntriedCause,
+} from '../../model/trial.ts'
 import type { Member } from '../consumers/members.ts'
 import type { Crew } from './crews.ts'
 import type { TrialView } from './trial-view.ts'
-import { holdSecondsOf, nextWave, type Goal } from './waves.ts'
+import { holdSecondsOf, nextWave, type Goal, type Size } from './waves.ts'
 
-interface Program {
+interface ProgramNames {
   tenant: string
   name: string
 }
 
+interface TriedProgram extends ProgramNames {
+  instances: number
+  /** For each stage, the number of instances that have the values at its end. */
+  stages: number[]
+  /** False for a single instance outside of the rings: no other one keeps the committed values. */
+  hasCanary: boolean
+}
+
+/** The instances of one program that get only the last write, for one cause. */
+interface UntriedProgram extends ProgramNames {
+  instances: number
+  cause: UntriedCause
+}
+
 export interface Forecast {
-  programs: Array<Program & { instances: number, stages: number[], hasCanary: boolean }>
-  untried: Array<Program & { instances: number, cause: UntriedCause }>
+  programs: TriedProgram[]
+  untried: UntriedProgram[]
+  /** The duration of a rollout without problems, including the watch after the last write. */
   seconds: number
 }
 
-export interface Instance extends Program {
+export interface Instance extends ProgramNames {
   instance: string
   state: InstanceState
 }
 
+/** The part of a forecast that a caller may see. The counts include what the lists leave off. */
 export interface ShownForecast extends Forecast {
   programCount: number
   untriedCount: number
   gaps: string[]
 }
 
+/** One crew while the forecast plays the rollout. */
+interface Row extends Size {
+  crew: Crew
+  /** The first stage with a ring that contains the crew. Undefined if only trials reach it. */
+  ringStage: Stage | undefined
+  /** The value of `picked` at the end of each stage so far. */
+  pickedByStage: number[]
+}
+
 /** A stage and the watch end with a report of each process. */
 const reportSeconds = 5
 
-/** Returns the forecast for a rollout that has not started, or undefined before cluster version 4. */
+/** Returns the forecast for a rollout that has not started. Undefined before cluster version 4. */
 export async function forecastFor (
   request: FastifyRequest, content: ProposalContent, { stages }: Rollout
 ): Promise<ShownForecast | undefined> {
@@ -44,8 +71,9 @@ export async function forecastFor (
   const view = await trials.preview(request.owner, content)
   const forecast = forecastOf(view, stages)
   // A tenant may have been renamed during the wait for the other nodes.
-  const isVisible = ({ tenant }: Program): boolean => access.of(request).can('read', tenant)
-  const [programs, untried] = [forecast.programs.filter(isVisible), forecast.untried.filter(isVisible)]
+  const isVisible = ({ tenant }: ProgramNames): boolean => access.of(request).can('read', tenant)
+  const programs = forecast.programs.filter(isVisible)
+  const untried = forecast.untried.filter(isVisible)
   return {
     programs: programs.slice(0, programsListedMax),
     programCount: programs.length,
@@ -58,17 +86,14 @@ export async function forecastFor (
 
 /** Plays the waves with the present processes. */
 export function forecastOf (view: TrialView, stages: readonly Stage[]): Forecast {
-  const rows = view.crews.map((crew) => {
-    const isInRing = ({ rings }: Stage): boolean => rings.some(({ name }) => isWithin(crew.sample.tenant, name))
-    const ringStage = stages.find(isInRing)
-    const size = crew.free.length + (ringStage === undefined ? 0 : crew.untried.length)
-    return { crew, ringStage, size, picked: 0, stages: [] as number[] }
-  })
+  const rows = view.crews.map((crew) => rowOf(crew, stages))
+  // The watch after the last write.
   let seconds = watchSecondsOf(stages) + reportSeconds
-  function play (goal: Goal, own = rows): void {
-    const open = own.filter(({ ringStage, picked, size }) => ringStage === undefined || picked < size)
+
+  function playWaves (goal: Goal, reached: Row[]): void {
+    const open = reached.filter((row) => !isDoneByRing(row))
     let holdSeconds = 0
-    for (let wave; (wave = nextWave(open, goal)) !== null;) {
+    for (let wave = nextWave(open, goal); wave !== null; wave = nextWave(open, goal)) {
       for (const [at, row] of open.entries()) row.picked += wave.counts[at]!
       holdSeconds = holdSecondsOf(stages, goal, wave)
       seconds += holdSeconds
@@ -76,45 +101,101 @@ export function forecastOf (view: TrialView, stages: readonly Stage[]): Forecast
     // The stage follows its last wave at once.
     if (goal !== 'rest') seconds -= holdSeconds
   }
-  for (const stage of stages) {
+
+  /** Returns true if the stage has a consumer. Otherwise, it takes no time. */
+  function playStage (stage: Stage): boolean {
     const inRing = rows.filter(({ ringStage, size }) => ringStage === stage && size > 0)
     for (const row of inRing) row.picked = row.size
-    const own = rows.filter(({ crew }) => view.isOf(stage, stages, crew.sample.tenantId))
-    if (stage.percent !== undefined) play(stage.percent, own)
-    const hasConsumer = stage.percent === undefined ? inRing.length > 0 : own.some(({ picked }) => picked > 0)
-    if (hasConsumer) seconds += stage.seconds + reportSeconds
-    for (const row of rows) row.stages.push(row.picked)
+    if (stage.percent === undefined) return inRing.length > 0
+
+    const reached = rows.filter(({ crew }) => view.isOf(stage, stages, crew.sample.tenantId))
+    playWaves(stage.percent, reached)
+    return reached.some(({ picked }) => picked > 0)
   }
-  play('rest')
-  const programs = [...groupBy(rows.filter(({ size }) => size > 0), ({ crew }) => crew.program).values()].map((own) => {
-    const sum = (count: (row: typeof own[number]) => number): number => own.reduce((all, row) => all + count(row), 0)
-    const hasCanary = own.some(({ size, ringStage }) => size > 1 || ringStage !== undefined)
-    const counts = stages.map((_, at) => sum((row) => row.stages[at]!))
-    return { ...namesOf(own[0]!.crew), instances: sum(({ size }) => size), stages: counts, hasCanary }
-  })
-  const excluded = rows.flatMap(({ crew, ringStage }) => ringStage === undefined ? crew.untried : [])
-  const untried = [...groupBy(excluded, ({ member, cause }) => `${cause} ${member.program}`).values()].map((own) => (
-    { ...namesOf({ sample: own[0]!.member }), instances: own.length, cause: own[0]!.cause }))
-  return { programs: programs.sort(byName), untried: untried.sort(byName), seconds: Math.ceil(seconds) }
+
+  for (const stage of stages) {
+    const hasConsumer = playStage(stage)
+    if (hasConsumer) seconds += stage.seconds + reportSeconds
+    for (const row of rows) row.pickedByStage.push(row.picked)
+  }
+  playWaves('rest', rows)
+
+  return {
+    programs: triedProgramsOf(rows, stages).sort(byName),
+    untried: untriedProgramsOf(rows).sort(byName),
+    seconds: Math.ceil(seconds),
+  }
 }
 
 /** Returns the state of each reached instance. */
 export function instancesOf ({ crews, part = '' }: TrialView): Instance[] {
-  const listed = ({ tenant, name, instance }: Member, state: InstanceState): Instance => (
-    { tenant, name, instance, state })
-  const stateOf = ({ refused, end, trial }: Member): InstanceState => (
-    refused.includes(part) ? 'rejected' : end !== undefined ? 'ended' : partsOf(trial).includes(part) ? 'trying' : 'picked')
-  return crews.flatMap(({ places, free, untried }) => [
-    ...places.flatMap(({ unit }) => unit === undefined ? [] : listed(unit.head, stateOf(unit.head))),
-    ...free.map(({ head }) => listed(head, 'waiting')),
-    ...untried.map(({ member }) => listed(member, 'untried')),
-  ])
+  const instances: Instance[] = []
+  function add ({ tenant, name, instance }: Member, state: InstanceState): void {
+    instances.push({ tenant, name, instance, state })
+  }
+
+  for (const { places, free, untried } of crews) {
+    for (const { unit } of places) {
+      if (unit !== undefined) add(unit.head, stateOfPicked(unit.head, part))
+    }
+    for (const { head } of free) add(head, 'waiting')
+    for (const { member } of untried) add(member, 'untried')
+  }
+  return instances
 }
 
-function namesOf ({ sample: { tenant, name } }: Pick<Crew, 'sample'>): Program {
-  return { tenant, name }
+export function byName (a: ProgramNames, b: ProgramNames): number {
+  if (a.tenant !== b.tenant) return a.tenant < b.tenant ? -1 : 1
+  return a.name < b.name ? -1 : 1
 }
 
-export function byName (a: Program, b: Program): number {
-  return a.tenant === b.tenant ? (a.name < b.name ? -1 : 1) : a.tenant < b.tenant ? -1 : 1
+function rowOf (crew: Crew, stages: readonly Stage[]): Row {
+  const containsCrew = ({ name }: { name: string }): boolean => isWithin(crew.sample.tenant, name)
+  const ringStage = stages.find(({ rings }) => rings.some(containsCrew))
+  let size = crew.free.length
+  // The overrides of a ring also reach the processes that cannot get a trial.
+  if (ringStage !== undefined) size += crew.untried.length
+  return { crew, ringStage, size, picked: 0, pickedByStage: [] }
+}
+
+function isDoneByRing ({ ringStage, picked, size }: Row): boolean {
+  return ringStage !== undefined && picked >= size
+}
+
+/** Adds up the crews of each program. */
+function triedProgramsOf (rows: Row[], stages: readonly Stage[]): TriedProgram[] {
+  const tried = rows.filter(({ size }) => size > 0)
+  const byProgram = groupBy(tried, ({ crew }) => crew.program)
+  return [...byProgram.values()].map((ownRows) => {
+    const { tenant, name } = ownRows[0]!.crew.sample
+    return {
+      tenant,
+      name,
+      instances: sumOf(ownRows, ({ size }) => size),
+      stages: stages.map((_, at) => sumOf(ownRows, ({ pickedByStage }) => pickedByStage[at]!)),
+      hasCanary: ownRows.some(({ size, ringStage }) => size > 1 || ringStage !== undefined),
+    }
+  })
+}
+
+function untriedProgramsOf (rows: Row[]): UntriedProgram[] {
+  const outsideRings = rows.filter(({ ringStage }) => ringStage === undefined)
+  const untried = outsideRings.flatMap(({ crew }) => crew.untried)
+  const groups = groupBy(untried, ({ member, cause }) => `${cause} ${member.program}`)
+  return [...groups.values()].map((group) => {
+    const { member: { tenant, name }, cause } = group[0]!
+    return { tenant, name, instances: group.length, cause }
+  })
+}
+
+function sumOf (rows: Row[], countOf: (row: Row) => number): number {
+  return rows.reduce((sum, row) => sum + countOf(row), 0)
+}
+
+/** @param part the id of the rollout in the trials of its processes */
+function stateOfPicked ({ refused, end, trial }: Member, part: string): InstanceState {
+  if (refused.includes(part)) return 'rejected'
+  if (end !== undefined) return 'ended'
+  const hasConfirmed = partsOf(trial).includes(part)
+  return hasConfirmed ? 'trying' : 'picked'
 }
