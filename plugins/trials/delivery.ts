@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { jsonWith, timestampText } from '../../model/json/raw-json.ts'
 import { currentPickOf, trialLimits, trialPartOf, type Trial } from '../../model/trial.ts'
 import type { Database } from '../../storage/database/database.ts'
-import { readDifferences } from '../../storage/plan/pending-write.ts'
+import { readDifferences, type Difference } from '../../storage/plan/pending-write.ts'
 import type { StreamTrial } from '../feed/stream.ts'
 import type { Effects } from './effects.ts'
 
@@ -20,23 +20,41 @@ export interface TrialReader {
 
 /** The lines of docs/internals/trial-protocol.md. */
 interface Lines {
+  /** Absent if the lines say that there is no trial. */
   id?: string
   bytes: Buffer
+  /** Equal for equal lines. Empty without a trial, like the digest of a new stream. */
   digest: string
+}
+
+/** The lines of a reader depend only on these texts. Both are empty without a trial. */
+interface ReaderState {
+  /** Changes when a rollout picks the process, or releases it. */
+  trials: string
+  /** Changes when a committed write can have altered the differences. */
+  data: string
+}
+
+interface RolloutTrial {
+  rollout: number
+  trial: Trial
 }
 
 const noTrial: Lines = { bytes: Buffer.from('{"trial":{"id":null,"changes":0}}\n'), digest: '' }
 
 /**
- * If writes outdate a trial faster than it is read, a stream completes a state with this attempt, and corrects it
- * afterwards. Otherwise, the process would get no change at all.
+ * If writes outdate a trial faster than it is read, a stream completes a state with this attempt,
+ * and corrects it afterwards. Otherwise, the process would get no change at all.
  */
 const attemptsMax = 2
 
 /** Memory for the lines that the processes of a tenant share. */
 const sharedBytesMax = 32 * 1024 * 1024
 
-/** On every node, sends the trials of the published revision to the streams of the picked processes. */
+/** The estimated memory of shared lines, in addition to their bytes. */
+const sharedOverheadBytes = 1024
+
+/** On every node, sends the trials of the published revision to the picked processes. */
 export class TrialDelivery {
   readonly #database: Database
   readonly #effects: Effects
@@ -44,108 +62,149 @@ export class TrialDelivery {
   readonly #trials = new Map<number, Trial>()
   /** The ids of the rollouts that have picked a process, in rising order. */
   readonly #byPick = new Map<string, number[]>()
+  /** By the `ReaderState` for which the lines were read. */
   readonly #shared = new Map<string, Promise<Lines>>()
   #sharedBytes = 0
+  /** Counts the changes of `#trials`. */
   #steps = 0
 
   constructor (database: Database, effects: Effects) {
     this.#database = database
     this.#effects = effects
-    // Each step of a trial appends an event without a tenant.
-    database.onChanges((changes) => { if (changes.some(({ scope }) => scope.tenants.length === 0)) this.#readTrials() })
+    database.onChanges((changes) => {
+      // Each step of a trial appends an event without a tenant.
+      if (changes.some(({ scope }) => scope.tenants.length === 0)) this.#readTrials()
+    })
     database.onRestore(() => this.#readTrials())
     this.#readTrials()
   }
 
+  /** Returns the rollouts whose values a process gets. Further ones wait until these end. */
   rolloutsOf (pick: string): readonly number[] {
     return this.#byPick.get(pick)?.slice(0, trialLimits.rollouts) ?? []
   }
 
   /** Returns the rollouts that have places in a program. */
   rolloutsIn (program: string): number[] {
-    return [...this.#trials].filter(([, { places }]) => Object.hasOwn(places, program)).map(([id]) => id)
+    const rollouts: number[] = []
+    for (const [rollout, { places }] of this.#trials) {
+      if (Object.hasOwn(places, program)) rollouts.push(rollout)
+    }
+    return rollouts
   }
 
   open (reader: TrialReader): StreamTrial {
+    /** The state and the digest of the last lines of this stream. */
     let sent = { trials: '', data: '', digest: '' }
-    let [checkedVersion, attempts] = [-1, 0]
+    /** The last version at which `sent` was up to date. */
+    let checkedVersion = -1
+    /** The reads since the stream was last up to date, or has completed a state. */
+    let attempts = 0
     if (!this.#byPick.has(reader.pick)) reader.onTrial(undefined)
+
     return {
       isDue: () => {
         const version = this.#steps + this.#effects.version
         if (version === checkedVersion) return false
         const { trials, data } = this.#stateOf(reader)
-        if (trials !== sent.trials || data !== sent.data) return trials !== sent.trials || attempts < attemptsMax
+        if (trials !== sent.trials) return true
+        if (data !== sent.data) return attempts < attemptsMax
         checkedVersion = version
         attempts = 0
         return false
       },
+
       next: async () => {
+        // The state is complete only when the effects are loaded.
         await Promise.all(this.rolloutsOf(reader.pick).map((id) => this.#effects.of(id)))
-        const { trials, data } = this.#stateOf(reader)
-        const { id, bytes, digest } = trials === '' ? noTrial : await this.#linesOf(reader, `${trials} ${data}`)
-        const now = this.#stateOf(reader)
-        if (trials !== now.trials || (++attempts < attemptsMax && data !== now.data)) return null
-        const isSame = digest === sent.digest
-        sent = { trials, data, digest }
-        reader.onTrial(id)
-        return isSame ? null : bytes
+        const before = this.#stateOf(reader)
+        const lines = before.trials === '' ? noTrial : await this.#linesOf(reader, before)
+        const after = this.#stateOf(reader)
+
+        // The stream asks again if the lines have become outdated during the read.
+        if (before.trials !== after.trials) return null
+        attempts++
+        if (before.data !== after.data && attempts < attemptsMax) return null
+
+        const isSame = lines.digest === sent.digest
+        sent = { ...before, digest: lines.digest }
+        reader.onTrial(lines.id)
+        return isSame ? null : lines.bytes
       },
+
       onComplete: () => { attempts = 0 },
     }
   }
 
-  /** The lines of a reader depend only on these texts. They are empty without a trial. */
-  #stateOf ({ pick, path, inherit }: TrialReader): { trials: string, data: string } {
+  #stateOf ({ pick, path, inherit }: TrialReader): ReaderState {
     const rollouts = this.rolloutsOf(pick)
     if (rollouts.length === 0) return { trials: '', data: '' }
-    return {
-      trials: rollouts.map((id) => trialPartOf(id, this.#trials.get(id)!)).join(),
-      data: `${path.at(-1)} ${inherit} ${rollouts.map((id) => this.#effects.peek(id)?.changedAt(path)).join()}`,
-    }
+    const parts = rollouts.map((id) => trialPartOf(id, this.#trials.get(id)!))
+    const revisions = rollouts.map((id) => this.#effects.peek(id)?.changedAt(path))
+    return { trials: parts.join(), data: `${path.at(-1)} ${inherit} ${revisions.join()}` }
   }
 
-  #linesOf (reader: TrialReader, state: string): Promise<Lines> {
+  /** Reads the lines once for all readers with the same state. */
+  #linesOf (reader: TrialReader, state: ReaderState): Promise<Lines> {
     if (this.#sharedBytes > sharedBytesMax) this.#forgetLines()
-    if (!this.#shared.has(state)) {
-      const trials = this.rolloutsOf(reader.pick).map((id) => [id, this.#trials.get(id)!] as const)
-      const lines = reader.inTurn(() => this.#read(reader, trials))
-      lines.then(({ bytes }) => { this.#sharedBytes += 1024 + bytes.length }, () => this.#shared.delete(state))
-      this.#shared.set(state, lines)
-    }
-    return this.#shared.get(state)!
+    const key = `${state.trials} ${state.data}`
+    const known = this.#shared.get(key)
+    if (known !== undefined) return known
+
+    // The trials can change while the read waits for its turn.
+    const rollouts = this.rolloutsOf(reader.pick)
+    const trials = rollouts.map((rollout) => ({ rollout, trial: this.#trials.get(rollout)! }))
+    const lines = reader.inTurn(() => this.#read(reader, trials))
+    lines.then(
+      ({ bytes }) => { this.#sharedBytes += sharedOverheadBytes + bytes.length },
+      () => this.#shared.delete(key)
+    )
+    this.#shared.set(key, lines)
+    return lines
   }
 
-  async #read ({ path, inherit }: TrialReader, trials: Array<readonly [number, Trial]>): Promise<Lines> {
-    const writes = await Promise.all(trials.map(async ([id]) => (await this.#effects.of(id)).write))
+  async #read ({ path, inherit }: TrialReader, trials: RolloutTrial[]): Promise<Lines> {
+    const writes = await Promise.all(trials.map(async ({ rollout }) => {
+      const effect = await this.#effects.of(rollout)
+      return effect.write
+    }))
     const reader = this.#database.catalog.tenantById(path.at(-1)!)
     if (reader === null) return noTrial
+    // The tenant can be renamed during the read.
     const tenant = reader.name
     const bytesMax = trials.length * trialLimits.bytes
     const differences = await readDifferences(this.#database, writes, reader, inherit, bytesMax)
     if (differences === null) return noTrial
-    const id = trials.map(([rollout, trial]) => trialPartOf(rollout, trial)).join()
-    const [, { revision, startedAt }] = trials[0]!
-    const timestamp = timestampText(startedAt)
-    const lines = differences.map(({ type, collection, key, from, data }) => (
-      jsonWith({ revision, timestamp, type, tenant, collection, key, from: inherit ? from : undefined }, { data })))
-    const bytes = Buffer.from([JSON.stringify({ trial: { id, changes: lines.length } }), ...lines, ''].join('\n'))
-    return { id, bytes, digest: hash('sha1', bytes) }
+    return encodeLines(trials, differences, tenant, inherit)
   }
 
+  /** Brings `#trials` and `#byPick` up to date with the records of the rollouts. */
   #readTrials (): void {
     const { proposals: { active }, clusterId } = this.#database
     for (const id of new Set([...this.#trials.keys(), ...active.keys()])) {
       const rollout = active.get(id)?.rollout
-      const [before, after] = [this.#trials.get(id), rollout?.clusterId === clusterId ? rollout.trial : undefined]
-      if (before?.revision === after?.revision && before?.steps === after?.steps) continue
-      for (const pick of picksOf(before)) this.#setRollouts(pick, this.#byPick.get(pick)!.filter((each) => each !== id))
-      for (const pick of picksOf(after)) this.#setRollouts(pick, [...this.#byPick.get(pick) ?? [], id])
-      if (after === undefined) this.#trials.delete(id)
-      else this.#trials.set(id, after)
-      this.#steps++
+      // A cluster that was restored from a backup must not continue the trials of the original.
+      const trial = rollout?.clusterId === clusterId ? rollout.trial : undefined
+      const known = this.#trials.get(id)
+      const isSame = known?.revision === trial?.revision && known?.steps === trial?.steps
+      if (!isSame) this.#setTrial(id, trial)
     }
     if (this.#trials.size === 0) this.#forgetLines()
+  }
+
+  /** @param trial undefined if the rollout no longer has one */
+  #setTrial (rollout: number, trial: Trial | undefined): void {
+    for (const pick of picksOf(this.#trials.get(rollout))) {
+      const others = this.#byPick.get(pick)!.filter((id) => id !== rollout)
+      this.#setRollouts(pick, others)
+    }
+    for (const pick of picksOf(trial)) {
+      const others = this.#byPick.get(pick) ?? []
+      this.#setRollouts(pick, [...others, rollout])
+    }
+    if (trial === undefined) this.#trials.delete(rollout)
+    else this.#trials.set(rollout, trial)
+    this.#steps++
   }
 
   #setRollouts (pick: string, rollouts: number[]): void {
@@ -159,6 +218,25 @@ export class TrialDelivery {
   }
 }
 
+/** Returns the picks that have a trial at present. */
 function picksOf (trial: Trial | undefined): Set<string> {
-  return new Set(Object.values(trial?.places ?? {}).flat().map(currentPickOf))
+  const places = Object.values(trial?.places ?? {}).flat()
+  return new Set(places.map(currentPickOf))
+}
+
+/** Returns a header, and one line for each difference in the format of a change. */
+function encodeLines (
+  trials: RolloutTrial[], differences: Difference[], tenant: string, inherit: boolean
+): Lines {
+  const id = trials.map(({ rollout, trial }) => trialPartOf(rollout, trial)).join()
+  const { revision, startedAt } = trials[0]!.trial
+  const timestamp = timestampText(startedAt)
+  const lines = [JSON.stringify({ trial: { id, changes: differences.length } })]
+  for (const difference of differences) {
+    const { type, collection, key, data } = difference
+    const from = inherit ? difference.from : undefined
+    lines.push(jsonWith({ revision, timestamp, type, tenant, collection, key, from }, { data }))
+  }
+  const bytes = Buffer.from(`${lines.join('\n')}\n`)
+  return { id, bytes, digest: hash('sha1', bytes) }
 }

@@ -6,7 +6,10 @@ import { readProposalContent } from '../../storage/read/proposals.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
 import { headOf, type StoredChange } from '../../storage/rows/change.ts'
 
-/** The names of the collections in which a reader gets a change. Null if the changes are too large for a trial. */
+/**
+ * The names of the collections in which a reader gets a change. Null if the changes are too large
+ * for a trial.
+ */
 export type Reach = ReadonlySet<string> | null
 
 /** The changes that one pending write would make for the readers of each tenant. */
@@ -15,16 +18,19 @@ export class Effect {
   /** The ids of the top-level tenants of the write. */
   readonly tops: ReadonlySet<number>
   readonly #database: Database
+  /** The revision at which this object was created. */
   readonly #createdAt: number
-  /** By the id of a tenant: the last revision that can have changed the effect on it and its descendants. */
+  /** By tenant id: the last revision that can have changed the effect on it and its descendants. */
   readonly #changedAt = new Map<number, number>()
+  /** By tenant id and `inherit`. A reach is valid while `changedAt` of its tenant is the same. */
   readonly #reaches = new Map<string, { changedAt: number, reach: Promise<Reach> }>()
 
   constructor (database: Database, content: ProposalContent) {
     this.#database = database
     this.#createdAt = database.revision
     this.write = new PendingWrite(content)
-    this.tops = new Set(this.tenants.flatMap((name) => database.catalog.tenantByName(name.split('/', 1)[0]!)?.id ?? []))
+    const topNames = this.tenants.map((name) => name.split('/', 1)[0]!)
+    this.tops = new Set(topNames.flatMap((name) => database.catalog.tenantByName(name)?.id ?? []))
   }
 
   /** The names of the tenants whose collections the write changes, and of those that it deletes. */
@@ -41,39 +47,73 @@ export class Effect {
     return node.path.some((id) => this.write.tenants.has(catalog.tenantById(id)!.name))
   }
 
+  /**
+   * Returns the last revision that can have changed the effect on a tenant.
+   *
+   * @param path the ids from the top level down to the tenant
+   */
   changedAt (path: readonly number[]): number {
-    return path.reduce((last, id) => Math.max(last, this.#changedAt.get(id) ?? 0), this.#createdAt)
+    let last = this.#createdAt
+    for (const id of path) last = Math.max(last, this.#changedAt.get(id) ?? 0)
+    return last
   }
 
   reachOf (reader: TenantNode, inherit: boolean): Promise<Reach> {
-    const [key, changedAt] = [`${reader.id} ${inherit}`, this.changedAt(reader.path)]
+    const key = `${reader.id} ${inherit}`
+    const changedAt = this.changedAt(reader.path)
     const known = this.#reaches.get(key)
     if (known?.changedAt === changedAt) return known.reach
-    // A write can reach thousands of tenants.
-    const isSmall = this.#estimateBytes(reader) < trialLimits.bytes
-    const reach = readDifferences(this.#database, [this.write], reader, inherit, trialLimits.bytes, isSmall)
-      .then((differences) => differences && new Set(differences.map(({ collection }) => collection)))
+
+    const reach = this.#readReach(reader, inherit)
+    // The next call repeats a failed read.
     reach.catch(() => this.#reaches.delete(key))
     this.#reaches.set(key, { changedAt, reach })
     return reach
   }
 
+  /** Notes a committed change. Returns true if it can alter the effect. */
+  learn (change: StoredChange): boolean {
+    if (!this.#dependsOn(change)) return false
+    this.#changedAt.set(change.scope.tenants.at(-1)!, change.revision)
+    return true
+  }
+
+  #dependsOn ({ scope: { type, key }, text }: StoredChange): boolean {
+    // The change is about a whole tenant or collection.
+    if (key === null) return type !== 'put'
+    const { keys, reshared } = this.write
+    if (keys.has(key)) return true
+    // Most writes change no sharing, and then the text need not be parsed.
+    return reshared.size > 0 && reshared.has(headOf(text).collection!)
+  }
+
+  async #readReach (reader: TenantNode, inherit: boolean): Promise<Reach> {
+    const bytesMax = trialLimits.bytes
+    // A write can reach thousands of tenants. If the differences cannot exceed the limit, the first
+    // one of each collection is enough.
+    const isSample = this.#estimateBytes(reader) < bytesMax
+    const differences = await readDifferences(
+      this.#database, [this.write], reader, inherit, bytesMax, isSample)
+    if (differences === null) return null
+    return new Set(differences.map(({ collection }) => collection))
+  }
+
+  /** Estimates the largest size that the differences of a reader can have. */
   #estimateBytes ({ path, name }: TenantNode): number {
     const { catalog, usage } = this.#database
     const { bytes, keys, reshared } = this.write
-    const rows = path.flatMap((id) => (
-      [...reshared].flatMap((each) => catalog.tenantById(id)?.collections.get(each) ?? [])))
-    const sizes = rows.map(({ tenant, id }) => usage.collection(tenant, id))
-    const sharedBytes = sizes.reduce((sum, size) => sum + size.bytes + size.keys * (2 * overheadBytes + name.length), 0)
-    return bytes + keys.size * name.length + sharedBytes
-  }
-
-  /** Returns true if a committed change can alter the effect. */
-  learn ({ revision, scope: { type, tenants, key }, text }: StoredChange): boolean {
-    const { keys, reshared } = this.write
-    const matters = key === null ? type !== 'put' : keys.has(key) || (reshared.size > 0 && reshared.has(headOf(text).collection!))
-    if (matters) this.#changedAt.set(tenants.at(-1)!, revision)
-    return matters
+    // Each difference contains the name of the reader.
+    let estimate = bytes + keys.size * name.length
+    // A change of the sharing can show or hide each key of the collection in each ancestor.
+    for (const tenant of path) {
+      for (const collection of reshared) {
+        const row = catalog.tenantById(tenant)?.collections.get(collection)
+        if (row === undefined) continue
+        const size = usage.collection(row.tenant, row.id)
+        estimate += size.bytes + size.keys * (2 * overheadBytes + name.length)
+      }
+    }
+    return estimate
   }
 }
 
@@ -82,7 +122,9 @@ export class Effects {
   /** Counts the changes that can have altered an effect. */
   version = 0
   readonly #database: Database
+  /** By the id of the rollout. A promise stays here after it has resolved. */
   readonly #loading = new Map<number, Promise<Effect>>()
+  /** The results of the promises in `#loading` that have resolved. */
   readonly #loaded = new Map<number, Effect>()
 
   constructor (database: Database) {
@@ -101,28 +143,36 @@ export class Effects {
   }
 
   of (rollout: number): Promise<Effect> {
-    if (!this.#loading.has(rollout)) {
-      const loading = readProposalContent(this.#database.store, rollout).then((content) => {
-        const effect = new Effect(this.#database, content)
-        if (this.#loading.get(rollout) === loading) this.#loaded.set(rollout, effect)
-        return effect
-      })
-      loading.catch(() => this.#loading.delete(rollout))
-      this.#loading.set(rollout, loading)
-    }
-    return this.#loading.get(rollout)!
+    const known = this.#loading.get(rollout)
+    if (known !== undefined) return known
+
+    const loading = readProposalContent(this.#database.store, rollout).then((content) => {
+      const effect = new Effect(this.#database, content)
+      // A restore during the read has made the result obsolete.
+      if (this.#loading.get(rollout) === loading) this.#loaded.set(rollout, effect)
+      return effect
+    })
+    // The next call repeats a failed read.
+    loading.catch(() => this.#loading.delete(rollout))
+    this.#loading.set(rollout, loading)
+    return loading
   }
 
   #learn (changes: StoredChange[]): void {
-    const tops = new Set(changes.map(({ scope }) => scope.tenants[0]))
+    const changedTops = new Set(changes.map(({ scope }) => scope.tenants[0]))
     for (const [rollout, effect] of this.#loaded) {
       const record = this.#database.proposals.active.get(rollout)
       if (record === undefined || !isRolling(record)) {
         this.#loading.delete(rollout)
         this.#loaded.delete(rollout)
-      } else if ([...effect.tops].some((top) => tops.has(top))) {
-        const own = changes.filter(({ scope }) => effect.tops.has(scope.tenants[0]!))
-        for (const change of own) if (effect.learn(change)) this.version++
+        continue
+      }
+      // Most batches concern other tenants, and need no look at each change.
+      const isConcerned = [...effect.tops].some((top) => changedTops.has(top))
+      if (!isConcerned) continue
+      for (const change of changes) {
+        if (!effect.tops.has(change.scope.tenants[0]!)) continue
+        if (effect.learn(change)) this.version++
       }
     }
   }

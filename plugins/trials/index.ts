@@ -10,23 +10,34 @@ declare module 'fastify' {
   interface FastifyInstance {
     trials: {
       delivery: TrialDelivery
-      /** These two ask all nodes, in a turn of the owner. The first is for a rollout that has started. */
+      /** For a rollout that has started. Asks all nodes, in a turn of the owner. */
       view: (owner: string, record: ProposalRecord) => Promise<TrialView>
+      /** Like `view`, for a write whose rollout has not started. */
       preview: (owner: string, content: ProposalContent) => Promise<TrialView>
     }
   }
 }
 
-/** Knows which processes a rollout reaches, and gives the picked ones its values. See docs/internals/proposals.md. */
+/**
+ * Knows which processes a rollout reaches, and gives the picked ones its values.
+ * See docs/internals/proposals.md.
+ */
 async function trials (app: FastifyInstance): Promise<void> {
   const { consumers: { members }, database, raft } = app
   const effects = new Effects(database)
   const context = { database, members, time: () => raft.clock.now }
   app.decorate('trials', {
     delivery: new TrialDelivery(database, effects),
-    view: async (owner, { id, rollout }) => viewOf(context, owner, await effects.of(id), { id, trial: rollout!.trial }),
+    view: async (owner, { id, rollout }) => {
+      const effect = await effects.of(id)
+      return viewOf(context, owner, effect, { id, trial: rollout!.trial })
+    },
     preview: (owner, content) => viewOf(context, owner, new Effect(database, content)),
   })
 }
 
-export default fp(trials, { name: 'trials', fastify: '5.x', dependencies: ['storage', 'raft', 'consumers'] })
+export default fp(trials, {
+  name: 'trials',
+  fastify: '5.x',
+  dependencies: ['storage', 'raft', 'consumers'],
+})

@@ -3,8 +3,8 @@ import type { Database } from '../../storage/database/database.ts'
 import { scopeOf, type Scope } from '../consumers/inquiries.ts'
 import type { Member, Members } from '../consumers/members.ts'
 import { groupBy } from '../../lib/group-by.ts'
-import type { Effect } from './effects.ts'
-import { TrialView } from './trial-view.ts'
+import type { Effect, Reach } from './effects.ts'
+import { TrialView, type TrialFacts } from './trial-view.ts'
 
 export interface ViewContext {
   database: Database
@@ -15,22 +15,45 @@ export interface ViewContext {
 
 /** Asks all nodes for the processes whose values a write would change. */
 export async function viewOf (
-  { database: { catalog }, members: ask, time }: ViewContext, owner: string, effect: Effect,
+  context: ViewContext, owner: string, effect: Effect,
   rollout: { id: number, trial?: Trial | undefined } = { id: 0 }
 ): Promise<TrialView> {
+  const { catalog } = context.database
   const tenants = effect.tenants.flatMap((name) => catalog.tenantByName(name)?.id ?? [])
-  const found = await ask(owner, { tenant: scopeOf(catalog, tenants).tenant, includes: (id) => effect.canReach(id) })
-  const pathOf = (id: number): number[] => catalog.tenantById(id)?.path ?? []
-  const facts = { ...found, pathOf, time: time(), members: [] as Member[], oversized: new Set<Member>() }
-  for (const group of groupBy(found.members, ({ tenantId, inherit }) => inherit ? tenantId : -tenantId).values()) {
-    const reader = catalog.tenantById(group[0]!.tenantId)
+  const found = await context.members(owner, {
+    tenant: scopeOf(catalog, tenants).tenant,
+    includes: (id) => effect.canReach(id),
+  })
+  // This time must match `found.now`, so it is taken before the reads.
+  const time = context.time()
+
+  const members: Member[] = []
+  const oversized = new Set<Member>()
+  for (const group of groupBy(found.members, readerKeyOf).values()) {
+    const { tenantId, inherit } = group[0]!
+    const reader = catalog.tenantById(tenantId)
     if (reader === null) continue
-    const reach = await effect.reachOf(reader, group[0]!.inherit)
+    const reach = await effect.reachOf(reader, inherit)
     for (const member of group) {
-      if (reach === null) facts.oversized.add(member)
-      const isReached = reach === null || (member.collections?.some((name) => reach.has(name)) ?? reach.size > 0)
-      if (isReached) facts.members.push(member)
+      if (reach === null) oversized.add(member)
+      if (isReached(member, reach)) members.push(member)
     }
   }
+
+  const pathOf = (id: number): number[] => catalog.tenantById(id)?.path ?? []
+  const facts: TrialFacts = { ...found, pathOf, time, members, oversized }
   return new TrialView(rollout.id, rollout.trial, facts)
+}
+
+/** Members with the same key get the same differences, so one read serves them all. */
+function readerKeyOf ({ tenantId, inherit }: Member): number {
+  return inherit ? tenantId : -tenantId
+}
+
+function isReached ({ collections }: Member, reach: Reach): boolean {
+  // The differences were too large to read, so they can be in any collection.
+  if (reach === null) return true
+  // A member without a list of collections reads the whole tenant.
+  if (collections === undefined) return reach.size > 0
+  return collections.some((name) => reach.has(name))
 }
