@@ -8,41 +8,74 @@ import { healthRequests, PlaceholderError, type HealthRequest } from './health-u
 
 export { namesInstances } from './health-urls.ts'
 
-/** `failed` aborts a rollout, and `unknown` pauses it. Readers of the tenant see the reason, but not the response. */
+/**
+ * `failed` aborts a rollout, and `unknown` pauses it. Readers of the tenant see the reason, but not
+ * the response.
+ */
 export type Health = { result: 'good' } | { result: 'failed' | 'unknown', reason: string }
 
 const responseBytesMax = 1024 * 1024
 
-/** Other errors can come from a proxy, a wrong path or wrong credentials, and say nothing about the ring. */
+/**
+ * Other errors can come from a proxy, a wrong path or wrong credentials, and say nothing about the
+ * consumers.
+ */
 const failureStatuses = [500, 503]
 
 const parallelRequests = 8
 
-/** Asks whether the consumers are healthy. Of several requests, the worst result counts. Never throws. */
-export async function callHealthCheck (check: HealthCheck, target: HealthTarget, signal: AbortSignal): Promise<Health> {
+/**
+ * Asks whether the consumers are healthy. Of several requests, the worst result counts. Never
+ * throws.
+ */
+export async function callHealthCheck (
+  check: HealthCheck, target: HealthTarget, signal: AbortSignal
+): Promise<Health> {
   // The calls of all rollouts share the signal.
   setMaxListeners(0, signal)
   let requests: HealthRequest[]
   try {
     requests = healthRequests(check, target)
   } catch (error) {
-    return unknown(error instanceof PlaceholderError ? `the URL ${error.message}` : 'the URL is invalid')
+    if (error instanceof PlaceholderError) return unknown(`the URL ${error.message}`)
+    return unknown('the URL is invalid')
   }
+  return worstOf(await askAll(check, requests, signal))
+}
+
+/** Returns the results in the order of the requests. Stops early if the rest cannot matter. */
+async function askAll (
+  check: HealthCheck, requests: HealthRequest[], signal: AbortSignal
+): Promise<Health[]> {
   const results: Health[] = []
+  // The workers share this iterator, so each request is sent once.
   const queue = requests.entries()
   let hasFailed = false
-  await Promise.all(Array.from({ length: parallelRequests }, async () => {
+
+  async function work (): Promise<void> {
     for (const [at, { url, program }] of queue) {
       const { health, status } = await ask(check, url, signal)
-      results[at] = health.result === 'good' || program === undefined
-        ? health
-        : { ...health, reason: `${health.reason} (program ${JSON.stringify(program)})` }
-      hasFailed ||= health.result === 'failed'
+      results[at] = withProgram(health, program)
+      if (health.result === 'failed') hasFailed = true
       // A server that hangs must not cost one timeout for each request.
-      if (hasFailed || status === undefined) return
+      const isUnanswered = status === undefined
+      if (hasFailed || isUnanswered) return
     }
-  }))
-  return results.find(({ result }) => result === 'failed') ?? results.find(({ result }) => result === 'unknown') ?? { result: 'good' }
+  }
+
+  await Promise.all(Array.from({ length: parallelRequests }, work))
+  return results
+}
+
+function withProgram (health: Health, program: string | undefined): Health {
+  if (health.result === 'good' || program === undefined) return health
+  return { ...health, reason: `${health.reason} (program ${JSON.stringify(program)})` }
+}
+
+function worstOf (results: Health[]): Health {
+  const firstFailed = results.find(({ result }) => result === 'failed')
+  const firstUnknown = results.find(({ result }) => result === 'unknown')
+  return firstFailed ?? firstUnknown ?? { result: 'good' }
 }
 
 export interface Answer {
@@ -60,7 +93,8 @@ export async function ask (check: HealthCheck, url: string, signal: AbortSignal)
       const response = await get(url, check.headers, combined)
       const status = response.statusCode!
       try {
-        return { status, ...check.type === 'prometheus' ? await judgeQuery(response) : { health: judgeStatus(status) } }
+        if (check.type === 'prometheus') return { status, ...await judgeQuery(response) }
+        return { status, health: judgeStatus(status) }
       } finally {
         response.destroy()
       }
@@ -68,11 +102,14 @@ export async function ask (check: HealthCheck, url: string, signal: AbortSignal)
   } catch (error) {
     const { name, code, cause } = error as NodeJS.ErrnoException
     const isTimeout = (cause as Error | undefined)?.name === 'TimeoutError'
-    return { health: unknown(isTimeout ? `no response within ${check.timeoutMs} ms` : `the request failed (${code ?? name})`) }
+    if (isTimeout) return { health: unknown(`no response within ${check.timeoutMs} ms`) }
+    return { health: unknown(`the request failed (${code ?? name})`) }
   }
 }
 
-function get (url: string, headers: HealthCheck['headers'], signal: AbortSignal): Promise<IncomingMessage> {
+function get (
+  url: string, headers: HealthCheck['headers'], signal: AbortSignal
+): Promise<IncomingMessage> {
   const send = new URL(url).protocol === 'https:' ? httpsGet : httpGet
   return new Promise((resolve, reject) => {
     send(url, { headers, signal, agent: false, lookup: serialLookupWithoutTimeout }, resolve)
@@ -83,19 +120,29 @@ function get (url: string, headers: HealthCheck['headers'], signal: AbortSignal)
 
 function judgeStatus (status: number): Health {
   if (status >= 200 && status < 300) return { result: 'good' }
-  return { result: failureStatuses.includes(status) ? 'failed' : 'unknown', reason: `status ${status}` }
+  const result = failureStatuses.includes(status) ? 'failed' : 'unknown'
+  return { result, reason: `status ${status}` }
 }
 
 type Sample = [time: number, value: string]
+
+/** A native histogram has no `value`. */
+interface Series {
+  value?: Sample
+  histogram?: unknown
+}
 
 /** The response of an instant query: https://prometheus.io/docs/prometheus/latest/querying/api/ */
 interface QueryResponse {
   status?: string
   errorType?: string
   error?: string
-  /** Can be present after an error. A native histogram has no `value`. */
-  data?: { resultType: 'vector', result: Array<{ value?: Sample, histogram?: unknown }> } | { resultType: 'scalar', result: Sample }
-  /** Thanos, Cortex and remote reads report missing data here, in free text. PromQL reports dropped series. */
+  /** Can be present after an error. */
+  data?: { resultType: 'vector', result: Series[] } | { resultType: 'scalar', result: Sample }
+  /**
+   * Thanos, Cortex and remote reads report missing data here, in free text. PromQL reports dropped
+   * series.
+   */
   warnings?: string[] | null
   /** VictoriaMetrics sets it if storage nodes have not responded. */
   isPartial?: boolean
@@ -116,6 +163,7 @@ async function judgeQuery (response: IncomingMessage): Promise<Answer> {
     if (bytes > responseBytesMax) return { health: unknown('the response is larger than 1 MiB') }
     chunks.push(chunk)
   }
+  // The body of an error is parsed too, because an administrator can test a check and read it.
   const refusal = response.statusCode === 200 ? undefined : unknown(`status ${response.statusCode}`)
   try {
     const body = JSON.parse(Buffer.concat(chunks).toString()) as QueryResponse
@@ -126,22 +174,34 @@ async function judgeQuery (response: IncomingMessage): Promise<Answer> {
 }
 
 /**
- * All samples must be 1, as from a comparison with `bool`. Missing data can cause a 0 or a 1, so neither counts.
+ * All samples must be 1, as from a comparison with `bool`. Missing data can cause a 0 or a 1, so
+ * neither counts in an incomplete result.
  *
  * @throws TypeError if the response has another structure
  */
 function judgeResult ({ status = 'success', data, warnings, isPartial }: QueryResponse): Health {
   if (status !== 'success') return unknown('the response reports an error')
   if (isPartial === true) return unknown('the result is partial')
-  if (warnings?.some((text) => !hint.test(text))) return unknown('the result has warnings and can be incomplete; run the query to read them')
-  if (data?.resultType !== 'scalar' && data?.resultType !== 'vector') return unknown(notInstant)
-  const samples = data.resultType === 'scalar' ? [{ value: data.result }] : data.result
-  if (samples.length === 0) return unknown(noResult)
-  if (samples.some(({ histogram }) => histogram != null)) return unknown('the query returns a histogram; compare a number, such as its quantile')
-  const values = samples.map(({ value }) => value![1])
+  if (warnings?.some((text) => !hint.test(text))) {
+    return unknown('the result has warnings and can be incomplete; run the query to read them')
+  }
+  if (data?.resultType === 'scalar') return judgeSeries([{ value: data.result }])
+  if (data?.resultType === 'vector') return judgeSeries(data.result)
+  return unknown(notInstant)
+}
+
+function judgeSeries (series: Series[]): Health {
+  if (series.length === 0) return unknown(noResult)
+  if (series.some(({ histogram }) => histogram != null)) {
+    return unknown('the query returns a histogram; compare a number, such as its quantile')
+  }
+  const values = series.map(({ value }) => value![1])
   if (values.includes('NaN')) return unknown('the query returns NaN, for example from 0 / 0')
-  if (values.some((value) => value !== '0' && value !== '1')) return unknown('the query returns other values than 0 and 1; use a comparison with bool')
-  return values.includes('0') ? { result: 'failed', reason: 'the query returns 0' } : { result: 'good' }
+  if (values.some((value) => value !== '0' && value !== '1')) {
+    return unknown('the query returns other values than 0 and 1; use a comparison with bool')
+  }
+  if (values.includes('0')) return { result: 'failed', reason: 'the query returns 0' }
+  return { result: 'good' }
 }
 
 function unknown (reason: string): Health {
