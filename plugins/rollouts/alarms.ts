@@ -1,6 +1,8 @@
 import { isRolling, type ProposalRecord } from '../../model/proposal-record.ts'
+import type { Stage } from '../../model/rollout.ts'
 import { trialPartOf } from '../../model/trial.ts'
 import { rejectionText } from '../../model/verdict/texts.ts'
+import type { Verdict } from '../../model/verdict/types.ts'
 import { ownerOfProposal } from '../../storage/rows/proposals.ts'
 import type { Report } from '../consumers/reports.ts'
 import type { LeaderContext } from '../proposals/keeper.ts'
@@ -14,13 +16,14 @@ export interface AlarmContext extends LeaderContext {
 }
 
 /**
- * On every node, aborts a rollout as soon as a consumer reports a rejection to this node. The time to the abort then
- * depends neither on the next look of the leader nor on a node that does not respond.
+ * On every node, aborts a rollout as soon as a consumer reports a rejection to this node. The time
+ * to the abort then depends neither on the next look of the leader nor on a node that does not
+ * respond.
  */
 export class RolloutAlarms {
   readonly #context: AlarmContext
   readonly #rounds: Rounds
-  /** The ids of the rollouts with a new rejection in one of their rings. */
+  /** The ids of the rollouts with a new rejection, in one of their rings or of their trial. */
   readonly #alarmed = new Set<number>()
   /** By the id of the rollout: a picked process that rejects its trial and no other one. */
   readonly #refusals = new Map<number, { part: string, report: Report }>()
@@ -30,18 +33,29 @@ export class RolloutAlarms {
     this.#rounds = new Rounds(context)
   }
 
-  /** @param tenants ids from the top level down to the tenant of a consumer that rejects a revision */
+  /**
+   * Notes that a consumer rejects a revision.
+   *
+   * @param tenants the ids from the top level down to its tenant
+   */
   add (tenants: number[]): void {
     for (const record of this.#context.database.proposals.active.values()) {
-      const rings = isRolling(record) ? ringStagesOf(record).flatMap((stage) => stage.rings) : []
+      if (!isRolling(record)) continue
+      const rings = ringStagesOf(record).flatMap((stage) => stage.rings)
       if (rings.some(({ id }) => tenants.includes(id))) this.#alarmed.add(record.id)
     }
   }
 
-  /** @param part the trial of one rollout, which has picked the consumer */
+  /**
+   * Notes that a consumer rejects a trial.
+   *
+   * @param part the trial of one rollout, which has picked the consumer
+   */
   addRefusal (part: string, report: Report): void {
-    this.#refusals.set(parseInt(part), { part, report })
-    this.#alarmed.add(parseInt(part))
+    // A part starts with the id of its rollout.
+    const id = parseInt(part)
+    this.#refusals.set(id, { part, report })
+    this.#alarmed.add(id)
   }
 
   /** Call this at short intervals. Calls can overlap. */
@@ -50,37 +64,54 @@ export class RolloutAlarms {
     const { active } = this.#context.database.proposals
     for (const id of this.#alarmed) if (!active.has(id)) this.#alarmed.delete(id)
     for (const id of this.#refusals.keys()) if (!active.has(id)) this.#refusals.delete(id)
-    await this.#rounds.run([...this.#alarmed].map((id) => active.get(id)!), (record) => this.#check(record))
+    const records = [...this.#alarmed].map((id) => active.get(id)!)
+    await this.#rounds.run(records, (record) => this.#check(record))
   }
 
   async #check (record: ProposalRecord): Promise<void> {
     const { database, judge, propose } = this.#context
     this.#alarmed.delete(record.id)
     try {
-      const refusal = this.#refusalOf(record)
-      if (refusal !== null) return assertApplied(await propose(abortWrite(record, refusal)))
+      const refusalReason = this.#refusalReasonOf(record)
+      if (refusalReason !== null) {
+        assertApplied(await propose(abortWrite(record, refusalReason)))
+        return
+      }
       for (const stage of ringStagesOf(record)) {
         const query = { ...stageQuery(database.catalog, record, stage), isLocal: true }
         const verdict = await judge(ownerOfProposal(record), query)
-        // Whether an unwell process counts depends on those of the other nodes.
-        if (!['rejected', 'failed', 'doubt'].includes(verdict.cause ?? '') || verdict.keepsWrite) continue
-        // The leader then tries the rollouts one after the other.
-        if (verdict.cause === 'doubt' && canBlameOther(database, record, stage)) continue
-        return assertApplied(await propose(abortWrite(record, reasonOf(verdict, record))))
+        if (!this.#justifiesAbort(verdict, record, stage)) continue
+        assertApplied(await propose(abortWrite(record, reasonOf(verdict, record))))
+        return
       }
     } catch (error) {
+      // The next tick tries again.
       this.#alarmed.add(record.id)
       throw error
     }
   }
 
-  #refusalOf (record: ProposalRecord): string | null {
-    const { part, report } = this.#refusals.get(record.id) ?? {}
+  /** Returns true if a verdict on the consumers of this node alone is enough for an abort. */
+  #justifiesAbort (verdict: Verdict, record: ProposalRecord, stage: Stage): boolean {
+    // Whether an unwell process counts depends on those of the other nodes.
+    if (verdict.keepsWrite) return false
+    if (verdict.cause === 'rejected' || verdict.cause === 'failed') return true
+    // If another rollout can be the cause, the leader tries them one after the other.
+    return verdict.cause === 'doubt' && !canBlameOther(this.#context.database, record, stage)
+  }
+
+  /** Returns the reason for an abort, or null if no process has rejected the present trial. */
+  #refusalReasonOf (record: ProposalRecord): string | null {
+    const refusal = this.#refusals.get(record.id)
     const { trial } = record.rollout!
-    if (report === undefined || trial === undefined || part !== trialPartOf(record.id, trial)) return null
-    const { name, instance, tenants, rejected, failed } = report
+    if (refusal === undefined || trial === undefined) return null
+    // A retry has a new trial, and an earlier refusal says nothing about it.
+    if (refusal.part !== trialPartOf(record.id, trial)) return null
+
+    const { name, instance, tenants, rejected, failed } = refusal.report
     const tenant = this.#context.database.catalog.tenantById(tenants.at(-1)!)?.name ?? ''
-    const instances = [{ tenant, name, instance, problem: rejectionText(rejected!, failed === true) }]
-    return reasonOf({ suspects: { count: 1, instances }, summary: '' }, record)
+    const problem = rejectionText(rejected!, failed === true)
+    const suspects = { count: 1, instances: [{ tenant, name, instance, problem }] }
+    return reasonOf({ suspects, summary: '' }, record)
   }
 }

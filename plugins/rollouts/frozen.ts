@@ -15,26 +15,34 @@ export async function freezeOf (
   database: Database, record: ProposalRecord, freezes = database.settings.freezes ?? []
 ): Promise<Freeze | undefined> {
   const { catalog, settings: { protections } } = database
-  const related = freezes.filter((freeze) => areRelated([asOfNow(catalog, freeze).tenant], record.tenants))
+  // Most rollouts are far from each freeze, and need no read of their content.
+  const related = freezes.filter((freeze) => {
+    const { tenant } = asOfNow(catalog, freeze)
+    return areRelated([tenant], record.tenants)
+  })
   if (related.length === 0) return undefined
+
   const { changes } = await readProposalContent(database.store, record.id)
   const then = changes.map((change) => operationOf(change, undefined))
-  const reach = await database.reachOf({ then }, Guards.of({ ...protections && { protections }, freezes: related }))
+  const guards = Guards.of({ protections: protections ?? [], freezes: related })
+  const reach = await database.reachOf({ then }, guards)
   return reach.freezes[0]
 }
 
 /** Returns the ids of the rollouts that the freeze of a tenant holds. */
 export async function findFrozenRollouts (database: Database, freeze: Freeze): Promise<number[]> {
   const ids: number[] = []
-  for (const record of [...database.proposals.active.values()].filter(isRolling)) {
-    if (await freezeOf(database, record, [freeze]) !== undefined) ids.push(record.id)
+  const rolling = [...database.proposals.active.values()].filter(isRolling)
+  for (const record of rolling) {
+    const holding = await freezeOf(database, record, [freeze])
+    if (holding !== undefined) ids.push(record.id)
   }
   return ids
 }
 
 /**
- * Pauses a rollout for a new freeze. The leader would do that at its next look, but a wave that it has planned before
- * the freeze must not start after the response.
+ * Pauses a rollout for a new freeze. The leader would do that at its next look, but a wave that it
+ * has planned before the freeze must not start after the response.
  *
  * @returns undefined if the rollout has ended
  */
@@ -43,8 +51,13 @@ export async function pauseForFreeze (
 ): Promise<ProposalRecord | undefined> {
   for (;;) {
     const record = await database.betweenBatches(() => database.proposals.active.get(id))
-    if (record === undefined || record.rollout!.isHeld === true || pauseCauseOf(record) === 'frozen') return record
-    const outcome = await propose(stepWrite(record, { state: 'paused', event: pauseFor('frozen', freezeText(freeze)) }))
+    if (record === undefined) return undefined
+    const isStopped = record.rollout!.isHeld === true || pauseCauseOf(record) === 'frozen'
+    if (isStopped) return record
+
+    const event = pauseFor('frozen', freezeText(freeze))
+    const outcome = await propose(stepWrite(record, { state: 'paused', event }))
+    // Another step came first, so the pause needs the new version of the record.
     if (!outcome.ok && outcome.code === 'PROPOSAL_CHANGED') continue
     assertApplied(outcome)
     return record
