@@ -37,7 +37,7 @@ export interface NewEvent extends Party {
   ring?: string
   /** One line. */
   reason?: string
-  /** Release 0.3.0 keeps this field and the next, but does not set them. See plugins/proposals/causes.ts. */
+  /** Release 0.3.0 keeps this field and the next, but does not set them. See model/rollout/causes.ts. */
   pauseCause?: PauseCause
   /** The error of the next write of a rollout, if `reason` describes it. */
   errorCode?: ProblemCode

@@ -6,7 +6,7 @@ import type { AccessRecords } from '../../storage/rows/access-records.ts'
 import type { Access } from '../auth/callers/caller.ts'
 import type { DataRole } from '../auth/rights/rights.ts'
 import { peopleOf } from './author.ts'
-import { errorCodeOf, pauseCauseOf } from './causes.ts'
+import { errorCodeOf, pauseCauseOf } from '../../model/rollout/causes.ts'
 import type { LocatedProposal } from './locate.ts'
 
 export const proposalActions = ['approve', 'reject', 'withdraw', 'renew', 'undo', 'pause', 'resume', 'abort', 'finish'] as const

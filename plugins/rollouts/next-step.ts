@@ -11,7 +11,7 @@ import type { LeaderContext } from '../proposals/keeper.ts'
 import { areRelated } from '../writes/related.ts'
 import { planOverrides, type Overrides } from '../proposals/stages.ts'
 import type { TrialView } from '../trials/trial-view.ts'
-import type { Wave } from '../trials/waves.ts'
+import type { Wave } from '../../model/rollout/waves.ts'
 import { coverageOf } from './coverage.ts'
 import { isUnderWay } from './overlap.ts'
 

@@ -10,7 +10,7 @@ import {
 import type { Member } from '../consumers/members.ts'
 import type { Crew } from './crews.ts'
 import type { TrialView } from './trial-view.ts'
-import { holdSecondsOf, nextWave, type Goal, type Size } from './waves.ts'
+import { holdSecondsOf, nextWave, type Goal, type Size } from '../../model/rollout/waves.ts'
 
 interface ProgramNames {
   tenant: string

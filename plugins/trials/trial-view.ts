@@ -7,7 +7,7 @@ import type { Findings, Habit, Process, Rules, Verdict } from '../../model/verdi
 import type { Member, Members } from '../consumers/members.ts'
 import { crewsOf, isRunning, type Crew, type Reached, type TrialPlace, type Unit } from './crews.ts'
 import { fillWithSuccessors, hasLeft, isAbandoned, moveTrial, showsHarm } from './succession.ts'
-import { nextWave, type Goal, type Size, type Wave } from './waves.ts'
+import { nextWave, type Goal, type Size, type Wave } from '../../model/rollout/waves.ts'
 
 export interface TrialFacts extends Members, Reached {
   /** The time of the cluster at `now`. */

@@ -1,7 +1,7 @@
 import { test } from 'tap'
 import type { NewEvent, ProposalRecord } from '../../model/proposal-record.ts'
 import type { PauseCause } from '../../model/rollout.ts'
-import { pauseCauseOf } from '../../plugins/proposals/causes.ts'
+import { pauseCauseOf } from '../../model/rollout/causes.ts'
 import { stepWrite } from '../../plugins/proposals/step-writes.ts'
 import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'

@@ -8,7 +8,7 @@ import {
 import type { Stage } from '../../../model/rollout.ts'
 import { Slices } from '../../../lib/pacing/slices.ts'
 import { referenceTo } from '../../http/references.ts'
-import { pauseCauseOf } from '../../proposals/causes.ts'
+import { pauseCauseOf } from '../../../model/rollout/causes.ts'
 import { expiryOf } from '../../proposals/keeper.ts'
 import { Permitted } from '../../proposals/permitted.ts'
 import type { Submitted } from '../../proposals/submit.ts'

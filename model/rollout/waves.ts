@@ -1,5 +1,5 @@
 /* The order in which the processes get a trial. */
-import { watchSecondsOf, type StageRequest } from '../../model/rollout.ts'
+import { watchSecondsOf, type StageRequest } from '../rollout.ts'
 
 /** One program. */
 export interface Size {

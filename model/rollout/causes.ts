@@ -2,9 +2,9 @@
  * Reads the cause of an event. Release 0.3.0 stores only a sentence, so the tables have the wording of that release.
  * They never change.
  */
-import type { ProblemCode } from '../../model/problem.ts'
-import type { NewEvent, ProposalRecord } from '../../model/proposal-record.ts'
-import type { PauseCause } from '../../model/rollout.ts'
+import type { ProblemCode } from '../problem.ts'
+import type { NewEvent, ProposalRecord } from '../proposal-record.ts'
+import type { PauseCause } from '../rollout.ts'
 
 const earlierPauses: Array<[RegExp, PauseCause]> = [
   [/^the list of consumers/, 'incomplete-list'],
