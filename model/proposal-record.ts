@@ -33,7 +33,7 @@ export interface Party {
 
 export interface NewEvent extends Party {
   type: typeof proposalEventTypes[number]
-  /** The name of the ring, in the events of a stage. */
+  /** In the events of a stage: its label. See `labelOf`. */
   ring?: string
   /** One line. */
   reason?: string
@@ -134,6 +134,9 @@ export interface Update extends Pick<ProposalRecord, 'id' | 'version' | 'state'>
   term?: number
   access?: AccessCheck
 }
+
+/** A step without the version that it expects. */
+export type Transition = Omit<Update, 'id' | 'version'>
 
 /** A change of a proposal. It is part of a write, and happens only together with its operations. */
 export type ProposalStep = Creation | Update

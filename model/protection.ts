@@ -1,7 +1,7 @@
 /* Protections and freezes restrict the writes that change effective values. See docs/internals/proposals.md. */
 import { Problem } from './problem.ts'
 import type { Party } from './proposal-record.ts'
-import { ringOf, type Stage, type StageRequest } from './rollout.ts'
+import { ownLabelOf, type Stage, type StageRequest } from './rollout.ts'
 import { percentOf } from './trial.ts'
 
 /** Follows a rename. After a deletion, it stands for a new tenant with the same name. */
@@ -83,7 +83,7 @@ function meets (stage: Stage, demand: StageRequest): boolean {
 
 function isAsSmall (stage: Stage, { ring }: StageRequest): boolean {
   const percent = percentOf(ring)
-  return percent === undefined ? ringOf(stage) === ring : (stage.percent ?? Infinity) <= percent
+  return percent === undefined ? ownLabelOf(stage) === ring : (stage.percent ?? Infinity) <= percent
 }
 
 /** Describes a freeze in the record of a rollout. */

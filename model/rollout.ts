@@ -3,7 +3,7 @@ import type { Trial } from './trial.ts'
 import type { Habit, Verdict } from './verdict/types.ts'
 
 export interface StageRequest {
-  /** A percentage such as `5%`, or the last segment of the name of a ring. */
+  /** The label: a percentage such as `5%`, or the last segment of the name of a ring. */
   ring: string
   /** The time for which the consumers must stay healthy. */
   seconds: number
@@ -18,7 +18,7 @@ export interface Stage extends StageRequest {
   percent?: number
   /** Since cluster version 4: set unless the author has named the stage. */
   source?: 'protection' | 'default'
-  /** Set if the reached tenants have different stages. `ring` is then a label such as `5% of acme/production`. */
+  /** Set if the reached tenants have different stages. The label is then like `5% of acme/production`. */
   group?: {
     /** As in the protection. */
     ring: string
@@ -115,9 +115,7 @@ export const rolloutLimits = {
   /** Each ring gets a copy of the values and tags. */
   overrideBytes: 32 * 1024 * 1024,
   stageSeconds: 7 * 86_400,
-  /** A rollout that waits for this time is aborted. A longer stage also waits longer. */
-  waitSeconds: 600,
-  /** The same for a pause that only a person can end. */
+  /** A rollout is aborted after this time in a pause that only a person can end. */
   holdSeconds: 7 * 86_400,
   watchSeconds: 60,
 }
@@ -126,8 +124,28 @@ export function hasStarted ({ state }: Stage): boolean {
   return state !== 'pending' && state !== 'skipped'
 }
 
-/** Returns the percentage or the name of the ring, without the label of a group. */
-export function ringOf ({ group, ring }: Pick<Stage, 'group' | 'ring'>): string {
+/** Returns undefined before, between and after the stages. */
+export function currentStageOf ({ stages }: Rollout): Stage | undefined {
+  return stages.find(({ state }) => state === 'confirming' || state === 'baking')
+}
+
+/** Returns a rollout with other fields in its current stage, if it has one. */
+export function withCurrentStage (rollout: Rollout, fields: Partial<Stage>): Rollout {
+  const current = currentStageOf(rollout)
+  const stages = rollout.stages.map((stage) => stage === current ? { ...stage, ...fields } : stage)
+  return { ...rollout, stages }
+}
+
+/**
+ * Returns the label of a stage, which is unique in its rollout: `canary`, `5%`, or `5% of acme`.
+ * Records and the API call it `ring`, although it need not name a ring.
+ */
+export function labelOf ({ ring }: Pick<StageRequest, 'ring'>): string {
+  return ring
+}
+
+/** Returns the label without the tenants of a group: a percentage, or the name of a ring. */
+export function ownLabelOf ({ group, ring }: Pick<Stage, 'group' | 'ring'>): string {
   return group?.ring ?? ring
 }
 

@@ -1,6 +1,6 @@
 /*
- * Reads the cause of an event. Release 0.3.0 stores only a sentence, so the tables have the wording of that release.
- * They never change.
+ * Reads the cause of an event. Release 0.3.0 stores only a sentence, so the tables have the wording
+ * of that release. They never change.
  */
 import type { ProblemCode } from '../problem.ts'
 import type { NewEvent, ProposalRecord } from '../proposal-record.ts'
@@ -29,12 +29,18 @@ export function pauseCauseOf ({ state, events, rollout }: ProposalRecord): Pause
   if (state !== 'paused') return undefined
   const { pauseCause, identity, reason = '' } = events.findLast(({ type }) => type !== 'retried')!
   if (pauseCause !== undefined) return pauseCause
-  if (rollout!.isHeld !== true) return earlierPauses.find(([text]) => text.test(reason))?.[1] ?? 'write-failed'
-  return identity === undefined && reason.startsWith('the cluster was restored') ? 'restored' : 'manual'
+  if (rollout!.isHeld !== true) return lookUp(earlierPauses, reason) ?? 'write-failed'
+  const isRestore = identity === undefined && reason.startsWith('the cluster was restored')
+  return isRestore ? 'restored' : 'manual'
 }
 
 /** Returns the code of the error that the reason of an event describes, if any. */
-export function errorCodeOf ({ errorCode, identity, reason = '' }: NewEvent): ProblemCode | undefined {
+export function errorCodeOf (event: NewEvent): ProblemCode | undefined {
+  const { errorCode, identity, reason = '' } = event
   if (identity !== undefined) return undefined
-  return errorCode ?? earlierErrors.find(([text]) => text.test(reason))?.[1]
+  return errorCode ?? lookUp(earlierErrors, reason)
+}
+
+function lookUp<Cause> (table: Array<[RegExp, Cause]>, reason: string): Cause | undefined {
+  return table.find(([text]) => text.test(reason))?.[1]
 }

@@ -119,7 +119,4 @@ export interface Verdict {
   habits: Habit[]
 }
 
-/** The time for which returning processes can delay a deadline. */
-export const returnMsMax = 600_000
-
 export const habitsMax = 100

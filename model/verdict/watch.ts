@@ -1,5 +1,4 @@
 /* The time around the verdict. Times are in milliseconds, on any one monotonic clock. */
-import { rolloutLimits } from '../rollout.ts'
 import type { Rules, Verdict } from './types.ts'
 
 /**
@@ -36,6 +35,9 @@ interface Limits {
 /** A leader that has stalled for longer has seen nothing in the meantime. */
 const leaderSeenMsMax = 10_000
 
+/** A rollout that waits for this time is aborted. A longer stage also waits longer. */
+export const stageWaitMs = 600_000
+
 /** The time for all consumers to confirm, or to miss three reports at the longest interval. */
 const lastWriteConfirmMs = 180_000
 
@@ -54,7 +56,7 @@ const limitsByUse = {
   },
   // Stages and waves. Their wait restarts with each progress.
   stage: {
-    deadlineMs: ({ bakeMs }) => Math.max(1000 * rolloutLimits.waitSeconds, 2 * bakeMs),
+    deadlineMs: ({ bakeMs }) => Math.max(stageWaitMs, 2 * bakeMs),
     lastReportMs: 0,
     seenMsMax: leaderSeenMsMax,
     canInterrupt: true,
@@ -150,9 +152,9 @@ export class Watch {
     this.#bakedMs = bakedMs
   }
 
-  /** Adds the time since the last call to the baked time. Has no effect in other phases. */
+  /** Adds the time since the last call to the baked time. Has no effect in `confirming`. */
   countBaking (now: number): void {
-    if (this.#phase !== 'baking') return
+    if (this.#phase === 'confirming') return
     this.#bakedMs += this.#seenMs(this.#bakingAt, now)
     this.#bakingAt = now
     if (this.leftMs === 0) this.#endedAt ??= now

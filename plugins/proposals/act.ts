@@ -5,6 +5,7 @@ import { partyOf } from '../../model/party.ts'
 import { Problem } from '../../model/problem.ts'
 import {
   approvalOf, proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord, type ProposalState,
+  type Transition,
 } from '../../model/proposal-record.ts'
 import { withoutTrial } from '../../model/rollout.ts'
 import type { AccessCheck, WriteDraft } from '../../model/types.ts'
@@ -19,9 +20,7 @@ import { detailOf } from './problem-detail.ts'
 import { conflictWrite } from './keeper.ts'
 import { locate, type LocatedProposal } from './locate.ts'
 import { isVisible, Permitted, type ProposalAction } from './permitted.ts'
-import {
-  asAutomatic, conditionalWrite, conflictCodes, finalWrite, stepWrite, type Transition,
-} from './step-writes.ts'
+import { asAutomatic, conditionalWrite, conflictCodes, finalWrite, stepWrite } from './step-writes.ts'
 
 export type Decision = Exclude<ProposalAction, 'renew' | 'undo'>
 

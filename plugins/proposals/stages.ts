@@ -6,7 +6,7 @@ import { isWithin, parentOf } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { proposalLimits, type ProposalContent, type ProposalRecord, type ProposedChange } from '../../model/proposal-record.ts'
 import {
-  isStageOf, isTrialStage, ringOf, rolloutLimits, watchSecondsOf, withoutRings, type Rollout, type Stage,
+  isStageOf, isTrialStage, ownLabelOf, rolloutLimits, watchSecondsOf, withoutRings, type Rollout, type Stage,
   type StageRequest,
 } from '../../model/rollout.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
@@ -80,7 +80,7 @@ function assertRising (percents: Array<number | undefined>): void {
 
 async function planStage (database: Database, puts: RingPuts, requests: WantedStage[], at: number): Promise<Stage> {
   const { source, ...request } = requests[at]!
-  const ring = ringOf(request)
+  const ring = ownLabelOf(request)
   const isDerived = source !== undefined && database.clusterVersion >= 4
   const stage: Stage = { ...request, ...isDerived && { source }, rings: [], state: 'pending', bakedMs: 0 }
   checkStage(database, requests, at)
@@ -231,11 +231,6 @@ export async function planOverrides (
     }
   }
   return plan
-}
-
-/** Returns undefined before, between and after the stages. */
-export function currentStageOf ({ stages }: Rollout): Stage | undefined {
-  return stages.find(({ state }) => state === 'confirming' || state === 'baking')
 }
 
 /** Returns a rollout in which the last write has replaced the stages that have not passed, and is being watched. */

@@ -1,15 +1,12 @@
 /* Builds the writes that change a proposal. */
-import { escapeLine } from '../../lib/escape-controls.ts'
 import { commitOf } from '../../model/commit.ts'
 import { Problem, type ProblemCode } from '../../model/problem.ts'
 import {
-  approvalOf, proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord, type ProposedChange,
-  type Review, type Update,
+  approvalOf, type NewEvent, type ProposalContent, type ProposalRecord, type ProposedChange,
+  type Review, type Transition,
 } from '../../model/proposal-record.ts'
+import { shortText } from '../../model/rollout/reasons.ts'
 import type { Authored, Operation, Outcome, WriteDraft } from '../../model/types.ts'
-
-/** A step without the version that it expects. */
-export type Transition = Omit<Update, 'id' | 'version'>
 
 /** A write of a proposal has these outcomes if its data or its protection has changed since. */
 export const conflictCodes: readonly ProblemCode[] = [
@@ -66,8 +63,8 @@ export function stageWrite (
 }
 
 /** Returns the write that ends a rollout without its changes. Any node may send it at any time. */
-export function abortWrite (record: ProposalRecord, reason: string): WriteDraft {
-  return stepWrite(record, { state: 'aborted', event: { type: 'aborted', reason } })
+export function abortWrite (record: ProposalRecord, reason: string, errorCode?: ProblemCode): WriteDraft {
+  return stepWrite(record, { state: 'aborted', event: { type: 'aborted', reason, ...errorCode && { errorCode } } })
 }
 
 /** Marks an abort, a retry or an undo that the cluster has decided on. Returns other writes as they are. */
@@ -104,11 +101,4 @@ function reviewOf (record: ProposalRecord, event: NewEvent | undefined): Review 
     ...approval?.root !== undefined && { approverRoot: approval.root },
     ...record.rollout !== undefined && { rollout: record.id },
   }
-}
-
-/** A reason can contain the text of a consumer or a hook. */
-export function shortText (reason: string): string {
-  const characters = [...escapeLine(Buffer.from(reason.slice(0, 4096)).toString())]
-  const max = proposalLimits.reasonCharacters
-  return characters.length <= max ? characters.join('') : `${characters.slice(0, max - 3).join('')}...`
 }

@@ -1,5 +1,6 @@
 import { isRolling, type ProposalRecord } from '../../model/proposal-record.ts'
 import type { Stage } from '../../model/rollout.ts'
+import { reasonOf } from '../../model/rollout/reasons.ts'
 import { trialPartOf } from '../../model/trial.ts'
 import { rejectionText } from '../../model/verdict/texts.ts'
 import type { Verdict } from '../../model/verdict/types.ts'
@@ -8,8 +9,9 @@ import type { Report } from '../consumers/reports.ts'
 import type { LeaderContext } from '../proposals/keeper.ts'
 import { Rounds } from '../proposals/rounds.ts'
 import { abortWrite, assertApplied } from '../proposals/step-writes.ts'
+import type { Judge } from './context.ts'
 import { canBlameOther } from './overlap.ts'
-import { reasonOf, ringStagesOf, stageQuery, type Judge } from './queries.ts'
+import { ringStagesOf, stageQuery } from './queries.ts'
 
 export interface AlarmContext extends LeaderContext {
   judge: Judge

@@ -1,27 +1,28 @@
 import { isRolling, isWatched, type ProposalRecord } from '../../model/proposal-record.ts'
+import { currentStageOf } from '../../model/rollout.ts'
 import { Rounds } from '../proposals/rounds.ts'
-import { LastWriteWatch } from './last-write.ts'
-import { RolloutRun, type RolloutContext } from './run.ts'
-import { currentStageOf } from '../proposals/stages.ts'
+import type { RolloutContext } from './context.ts'
+import { LastWriteRun } from './last-write.ts'
+import { RolloutRun } from './run.ts'
 
 /** The state of the leader in one term. */
 interface Term {
   term: number
   rounds: Rounds
-  /** For blocked rollouts. Each of their attempts can wait for a hook, which must not delay the other rollouts. */
+  /** For rollouts that repeat a write. It can wait for a hook, which must not delay the others. */
   retries: Rounds
   /** For the looks that new processes wait for. */
   admissions: Rounds
   /** The ids of the rollouts with a look in progress. */
   busy: Set<number>
-  /** By the id of the rollout. */
+  /** By the id of the rollout: before its last write, and after it. */
   runs: Map<number, RolloutRun>
-  watches: Map<number, LastWriteWatch>
+  lastWrites: Map<number, LastWriteRun>
 }
 
 /**
- * On the leader, takes each rollout through its stages, and watches its last write. Each step is conditional on the
- * record, so a new leader continues. Has no clock, timer or network of its own, so the simulator can run it.
+ * On the leader, gives each rollout its looks. Each step is conditional on the record, so a new
+ * leader continues. Has no clock, timer or network of its own, so the simulator can run it.
  */
 export class RolloutDriver {
   readonly #context: RolloutContext
@@ -31,7 +32,10 @@ export class RolloutDriver {
     this.#context = context
   }
 
-  /** Resolves after a look at a rollout that starts from now on. Never resolves if this node loses its leadership. */
+  /**
+   * Resolves after a look at a rollout that starts from now on. Never resolves if this node loses
+   * its leadership.
+   */
   nextLook (id: number): Promise<void> {
     return this.#term?.runs.get(id)?.nextLook() ?? Promise.resolve()
   }
@@ -42,42 +46,69 @@ export class RolloutDriver {
    * @throws the error of a read or a write. A later call tries again.
    */
   async tick (): Promise<void> {
-    const { database, leaderTerm } = this.#context
-    const term = leaderTerm()
-    const { active, watched } = database.proposals
-    if (term === null || active.size + watched.size === 0) {
+    const { active, watched } = this.#context.database.proposals
+    const leaderTerm = this.#context.leaderTerm()
+    if (leaderTerm === null || active.size + watched.size === 0) {
       this.#term = null
       return
     }
-    if (this.#term?.term !== term) {
-      const share = (): Rounds => new Rounds(this.#context)
-      const shares = { rounds: share(), retries: share(), admissions: share() }
-      this.#term = { term, ...shares, busy: new Set(), runs: new Map(), watches: new Map() }
-    }
-    const { rounds, retries, admissions, busy, runs, watches } = this.#term
-    for (const id of watches.keys()) if (!watched.has(id)) watches.delete(id)
+    if (this.#term?.term !== leaderTerm) this.#term = this.#startTerm(leaderTerm)
+    const term = this.#term
+    const { runs, lastWrites, busy } = term
     for (const id of runs.keys()) if (!active.has(id)) runs.delete(id)
-    const due = [...active.values()].filter((record) => (
-      isRolling(record) && runs.get(record.id)?.isDue(record) !== false))
-    due.push(...[...watched.values()].filter(({ id }) => watches.get(id)?.isDue() !== false))
-    const look = async ({ id }: ProposalRecord): Promise<void> => {
-      const record = await database.betweenBatches(() => database.proposals.byId.get(id))
-      if (record === undefined || !(isRolling(record) || isWatched(record))) return
-      if (leaderTerm() !== term || busy.has(id)) return
-      if (isRolling(record) && !runs.has(id)) runs.set(id, new RolloutRun(this.#context, term, record))
-      if (isWatched(record) && !watches.has(id)) watches.set(id, new LastWriteWatch(this.#context, term))
-      busy.add(id)
-      await (isRolling(record) ? runs : watches).get(id)!.look(record).finally(() => busy.delete(id))
-    }
+    for (const id of lastWrites.keys()) if (!watched.has(id)) lastWrites.delete(id)
+
+    const rolling = [...active.values()].filter(isRolling)
+    const due = [
+      ...rolling.filter((record) => runs.get(record.id)?.isDue(record) ?? true),
+      ...[...watched.values()].filter(({ id }) => lastWrites.get(id)?.isDue() ?? true),
+    ]
+    const awaited = rolling.filter(({ id }) => runs.get(id)?.isAwaited && !busy.has(id))
+    const look = ({ id }: ProposalRecord): Promise<void> => this.#look(term, id)
     await Promise.all([
-      rounds.run(due.filter((record) => !isBlocked(record)), look),
-      retries.run(due.filter(isBlocked), look),
-      admissions.run([...active.values()].filter(({ id }) => runs.get(id)?.isAwaited && !busy.has(id)), look),
+      term.rounds.run(due.filter((record) => !repeatsWrite(record)), look),
+      term.retries.run(due.filter(repeatsWrite), look),
+      term.admissions.run(awaited, look),
     ])
+  }
+
+  #startTerm (term: number): Term {
+    return {
+      term,
+      rounds: new Rounds(this.#context),
+      retries: new Rounds(this.#context),
+      admissions: new Rounds(this.#context),
+      busy: new Set(),
+      runs: new Map(),
+      lastWrites: new Map(),
+    }
+  }
+
+  async #look (term: Term, id: number): Promise<void> {
+    const { database, leaderTerm } = this.#context
+    const record = await database.betweenBatches(() => database.proposals.byId.get(id))
+    if (record === undefined || leaderTerm() !== term.term || term.busy.has(id)) return
+    const run = this.#runOf(term, record)
+    if (run === undefined) return
+    term.busy.add(id)
+    await run.look(record).finally(() => term.busy.delete(id))
+  }
+
+  /** Returns undefined if the rollout has ended. */
+  #runOf (state: Term, record: ProposalRecord): RolloutRun | LastWriteRun | undefined {
+    const { term, runs, lastWrites } = state
+    const { id } = record
+    if (isRolling(record)) {
+      if (!runs.has(id)) runs.set(id, new RolloutRun(this.#context, term, record))
+      return runs.get(id)
+    }
+    if (!isWatched(record)) return undefined
+    if (!lastWrites.has(id)) lastWrites.set(id, new LastWriteRun(this.#context, term, record))
+    return lastWrites.get(id)
   }
 }
 
 /** Returns true if a rollout has paused before its next write. */
-function isBlocked ({ state, rollout }: ProposalRecord): boolean {
+function repeatsWrite ({ state, rollout }: ProposalRecord): boolean {
   return state === 'paused' && currentStageOf(rollout!) === undefined
 }

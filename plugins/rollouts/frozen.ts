@@ -1,6 +1,7 @@
 /* Finds the rollouts that a freeze holds. */
 import { isRolling, type ProposalRecord } from '../../model/proposal-record.ts'
 import { freezeText, type Freeze } from '../../model/protection.ts'
+import { pauseFor } from '../../model/rollout/reasons.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
 import { asOfNow, Guards } from '../../storage/rows/guards.ts'
@@ -8,7 +9,6 @@ import { pauseCauseOf } from '../../model/rollout/causes.ts'
 import type { LeaderContext } from '../proposals/keeper.ts'
 import { areRelated } from '../writes/related.ts'
 import { assertApplied, operationOf, stepWrite } from '../proposals/step-writes.ts'
-import { pauseFor } from './next-step.ts'
 
 /** Returns a freeze that would refuse the last write of a rollout. */
 export async function freezeOf (

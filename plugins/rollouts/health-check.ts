@@ -4,15 +4,8 @@ import { get as httpsGet } from 'node:https'
 import { withDeadline } from '../../discovery/deadline.ts'
 import { serialLookupWithoutTimeout } from '../../discovery/names.ts'
 import type { HealthCheck, HealthTarget } from '../../model/rollout.ts'
+import type { HealthResult } from '../../model/rollout/health-log.ts'
 import { healthRequests, PlaceholderError, type HealthRequest } from './health-urls.ts'
-
-export { namesInstances } from './health-urls.ts'
-
-/**
- * `failed` aborts a rollout, and `unknown` pauses it. Readers of the tenant see the reason, but not
- * the response.
- */
-export type Health = { result: 'good' } | { result: 'failed' | 'unknown', reason: string }
 
 const responseBytesMax = 1024 * 1024
 
@@ -30,7 +23,7 @@ const parallelRequests = 8
  */
 export async function callHealthCheck (
   check: HealthCheck, target: HealthTarget, signal: AbortSignal
-): Promise<Health> {
+): Promise<HealthResult> {
   // The calls of all rollouts share the signal.
   setMaxListeners(0, signal)
   let requests: HealthRequest[]
@@ -46,8 +39,8 @@ export async function callHealthCheck (
 /** Returns the results in the order of the requests. Stops early if the rest cannot matter. */
 async function askAll (
   check: HealthCheck, requests: HealthRequest[], signal: AbortSignal
-): Promise<Health[]> {
-  const results: Health[] = []
+): Promise<HealthResult[]> {
+  const results: HealthResult[] = []
   // The workers share this iterator, so each request is sent once.
   const queue = requests.entries()
   let hasFailed = false
@@ -67,19 +60,19 @@ async function askAll (
   return results
 }
 
-function withProgram (health: Health, program: string | undefined): Health {
+function withProgram (health: HealthResult, program: string | undefined): HealthResult {
   if (health.result === 'good' || program === undefined) return health
   return { ...health, reason: `${health.reason} (program ${JSON.stringify(program)})` }
 }
 
-function worstOf (results: Health[]): Health {
+function worstOf (results: HealthResult[]): HealthResult {
   const firstFailed = results.find(({ result }) => result === 'failed')
   const firstUnknown = results.find(({ result }) => result === 'unknown')
   return firstFailed ?? firstUnknown ?? { result: 'good' }
 }
 
 export interface Answer {
-  health: Health
+  health: HealthResult
   /** Absent if no complete response has arrived. */
   status?: number
   /** The body of a response from Prometheus. Only administrators may see parts of it. */
@@ -118,7 +111,7 @@ function get (
   })
 }
 
-function judgeStatus (status: number): Health {
+function judgeStatus (status: number): HealthResult {
   if (status >= 200 && status < 300) return { result: 'good' }
   const result = failureStatuses.includes(status) ? 'failed' : 'unknown'
   return { result, reason: `status ${status}` }
@@ -179,7 +172,9 @@ async function judgeQuery (response: IncomingMessage): Promise<Answer> {
  *
  * @throws TypeError if the response has another structure
  */
-function judgeResult ({ status = 'success', data, warnings, isPartial }: QueryResponse): Health {
+function judgeResult (
+  { status = 'success', data, warnings, isPartial }: QueryResponse
+): HealthResult {
   if (status !== 'success') return unknown('the response reports an error')
   if (isPartial === true) return unknown('the result is partial')
   if (warnings?.some((text) => !hint.test(text))) {
@@ -190,7 +185,7 @@ function judgeResult ({ status = 'success', data, warnings, isPartial }: QueryRe
   return unknown(notInstant)
 }
 
-function judgeSeries (series: Series[]): Health {
+function judgeSeries (series: Series[]): HealthResult {
   if (series.length === 0) return unknown(noResult)
   if (series.some(({ histogram }) => histogram != null)) {
     return unknown('the query returns a histogram; compare a number, such as its quantile')
@@ -204,6 +199,6 @@ function judgeSeries (series: Series[]): Health {
   return { result: 'good' }
 }
 
-function unknown (reason: string): Health {
+function unknown (reason: string): HealthResult {
   return { result: 'unknown', reason }
 }

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
+import { isWithin } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { refusedParts } from '../../model/trial.ts'
 import { ownerOfProposal } from '../../storage/rows/proposals.ts'
@@ -12,7 +13,7 @@ import { RolloutAlarms } from './alarms.ts'
 import { RolloutDriver } from './driver.ts'
 import { callHealthCheck } from './health-check.ts'
 
-/** Takes rollouts through their stages. See docs/internals/proposals.md. */
+/** Takes rollouts through their stages. See docs/internals/rollouts.md. */
 async function rollouts (app: FastifyInstance): Promise<void> {
   const { consumers, database, raft, trials } = app
   const closing = new AbortController()
@@ -27,8 +28,8 @@ async function rollouts (app: FastifyInstance): Promise<void> {
     authorRefusal: (record) => authorRefusal(app.access, record),
     describe ({ code, params }, { tenants }) {
       // A caller with roles on only these tenants can see the text.
-      const caller = { can: (_: unknown, name: string) => tenants.some((tenant) => `${name}/`.startsWith(`${tenant}/`)) }
-      return detailOf(app, new Problem(code, redactParams(caller, code, params)))
+      const can = (_: unknown, name: string): boolean => tenants.some((top) => isWithin(name, top))
+      return detailOf(app, new Problem(code, redactParams({ can }, code, params)))
     },
   })
   runInBackground(app, driver)
@@ -42,10 +43,17 @@ async function rollouts (app: FastifyInstance): Promise<void> {
   consumers.onRejection = (report) => {
     const refused = refusedParts(report)
     if (refused.length === 0) return alarms.add(report.tenants)
+    // With several trials, the leader decides which one is the cause.
+    if (refused.length > 1) return
+    const part = refused[0]!
     const picked = trials.delivery.rolloutsOf(consumers.recorder.pickOf(report) ?? '')
-    if (refused.length === 1 && picked.includes(parseInt(refused[0]!))) alarms.addRefusal(refused[0]!, report)
+    if (picked.includes(parseInt(part))) alarms.addRefusal(part, report)
   }
   runInBackground(app, alarms)
 }
 
-export default fp(rollouts, { name: 'rollouts', fastify: '5.x', dependencies: ['storage', 'raft', 'proposals', 'auth', 'consumers', 'trials', 'problems'] })
+export default fp(rollouts, {
+  name: 'rollouts',
+  fastify: '5.x',
+  dependencies: ['storage', 'raft', 'proposals', 'auth', 'consumers', 'trials', 'problems'],
+})

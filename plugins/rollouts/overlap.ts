@@ -1,6 +1,6 @@
 /* Relates a rollout to the others that run at the same time. */
-import { isRolling, type ProposalRecord } from '../../model/proposal-record.ts'
-import { hasStarted, type Stage } from '../../model/rollout.ts'
+import { isRolling, type ProposalEvent, type ProposalRecord } from '../../model/proposal-record.ts'
+import { hasStarted, labelOf, type Stage } from '../../model/rollout.ts'
 import type { Database } from '../../storage/database/database.ts'
 import type { Proposals } from '../../storage/rows/proposals.ts'
 import { areRelated } from '../writes/related.ts'
@@ -14,23 +14,47 @@ export function isUnderWay ({ rollout }: ProposalRecord): boolean {
 }
 
 /** Returns true if a rollout must not start yet, because it or another one is to be tried alone. */
-export function waitsForOther ({ active }: Proposals, record: ProposalRecord, time: number): boolean {
-  const isAlone = ({ rollout }: ProposalRecord): boolean => rollout!.retry?.isAlone === true
-  const since = record.events.findLast(({ type }) => ['started', 'approved', 'retried'].includes(type))!.timestamp
-  if (isUnderWay(record) || time > since + waitMsMax) return false
-  return [...active.values()].some((other) => {
-    if (other.id === record.id || !isRolling(other) || !(isAlone(record) || isAlone(other))) return false
-    const isNext = isAlone(other) && other.rollout!.isHeld !== true && (!isAlone(record) || other.id < record.id)
-    return (isUnderWay(other) || isNext) && areRelated(other.tenants, record.tenants)
-  })
+export function waitsForOther (
+  proposals: Proposals, record: ProposalRecord, time: number
+): boolean {
+  if (isUnderWay(record)) return false
+  const hasWaitedEnough = time > record.events.findLast(startsAttempt)!.timestamp + waitMsMax
+  if (hasWaitedEnough) return false
+  return [...proposals.active.values()].some((other) => goesFirst(other, record))
 }
 
-/** Returns true in the first attempt of a stage if a rollout that has not ended has had values in one of its rings. */
-export function canBlameOther (
-  { proposals: { active }, clusterVersion }: Database, record: ProposalRecord, { rings }: Stage
-): boolean {
-  if (clusterVersion < 4 || record.rollout!.retry !== undefined) return false
-  const ids = new Set(rings.map(({ id }) => id))
-  return [...active.values()].some(({ id, rollout, events }) => id !== record.id && rollout?.stages.some((stage) => (
-    stage.rings.some((ring) => ids.has(ring.id)) && events.some(({ type, ring }) => type === 'stage-started' && ring === stage.ring))))
+function startsAttempt ({ type }: ProposalEvent): boolean {
+  return type === 'started' || type === 'approved' || type === 'retried'
+}
+
+function goesFirst (other: ProposalRecord, record: ProposalRecord): boolean {
+  if (other.id === record.id || !isRolling(other)) return false
+  if (!isAlone(record) && !isAlone(other)) return false
+  // Of two rollouts that are to be tried alone, the older one is next.
+  const hasPriority = isAlone(other) && (!isAlone(record) || other.id < record.id)
+  const isNext = hasPriority && other.rollout!.isHeld !== true
+  return (isUnderWay(other) || isNext) && areRelated(other.tenants, record.tenants)
+}
+
+function isAlone ({ rollout }: ProposalRecord): boolean {
+  return rollout!.retry?.isAlone === true
+}
+
+/**
+ * Returns true in the first attempt of a stage if a rollout that has not ended has had values in
+ * one of its rings.
+ */
+export function canBlameOther (database: Database, record: ProposalRecord, stage: Stage): boolean {
+  if (database.clusterVersion < 4 || record.rollout!.retry !== undefined) return false
+  const rings = new Set(stage.rings.map(({ id }) => id))
+  const others = [...database.proposals.active.values()].filter(({ id }) => id !== record.id)
+  return others.some((other) => hasUsedRings(other, rings))
+}
+
+/** The events also show the stages of an earlier attempt. */
+function hasUsedRings ({ rollout, events }: ProposalRecord, rings: Set<number>): boolean {
+  const stages = rollout?.stages ?? []
+  const sharing = stages.filter((stage) => stage.rings.some(({ id }) => rings.has(id)))
+  return sharing.some((stage) => (
+    events.some(({ type, ring }) => type === 'stage-started' && ring === labelOf(stage))))
 }

@@ -1,5 +1,6 @@
 import { groupBy } from '../../lib/group-by.ts'
 import { isStageOf, type Retry, type Stage } from '../../model/rollout.ts'
+import type { Setback } from '../../model/rollout/facts.ts'
 import { partsOf, trialLimits, trialPartOf, type Trial } from '../../model/trial.ts'
 import { judge } from '../../model/verdict/judge.ts'
 import { jobMsMax } from '../../model/verdict/program.ts'
@@ -14,13 +15,6 @@ export interface TrialFacts extends Members, Reached {
   time: number
   /** Returns the ids from the top level down to a tenant. Only stages with a group need it. */
   pathOf?: (tenant: number) => readonly number[]
-}
-
-/** The reason for a second attempt. */
-export interface Setback extends Retry {
-  verdict: Pick<Verdict, 'suspects' | 'summary'>
-  /** Says why the verdict is not final. */
-  explanation: string
 }
 
 /** A younger process can be about to replace another one, so a retry does not count it. */

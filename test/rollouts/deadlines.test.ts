@@ -1,8 +1,8 @@
 import t from 'tap'
-import { rolloutLimits } from '../../model/rollout.ts'
+import { stageWaitMs } from '../../model/verdict/watch.ts'
 import { leaderContextOf } from '../../plugins/proposals/background.ts'
-import { Patience } from '../../plugins/rollouts/patience.ts'
-import { RolloutRun, type RolloutContext } from '../../plugins/rollouts/run.ts'
+import type { RolloutContext } from '../../plugins/rollouts/context.ts'
+import { RolloutRun } from '../../plugins/rollouts/run.ts'
 import { stepWrite } from '../../plugins/proposals/step-writes.ts'
 import { startNode } from '../support/node.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -25,7 +25,7 @@ await waitFor(async () => (await node.put('/cluster/settings', { healthChecks })
 async function abortAtDeadline (service: Service): Promise<string> {
   await waitFor(async () => {
     const { state, rollout } = service.record
-    const waitedMs = 1000 * rolloutLimits.waitSeconds - 500
+    const waitedMs = stageWaitMs - 500
     return (await node.app.raft.propose(stepWrite(service.record, { state, rollout: { ...rollout!, waitedMs } }))).ok
   }, 'the step')
   return (await service.event('aborted')).reason!
@@ -80,12 +80,4 @@ t.test('passes although the health check fails once', async (t) => {
   await service.confirm('canary')
   await service.event('stage-passed')
   t.equal(next.length, 1, 'the stage needs a good result')
-})
-
-t.test('stops the time while consumers return, for at most ten minutes', async (t) => {
-  const patience = new Patience(1000)
-  for (let now = 0; now <= 605_000; now += 5000) patience.count(now, true)
-  t.equal(patience.waitedMs, 6000)
-  patience.count(3_600_000, false)
-  t.equal(patience.waitedMs, 16_000, 'a stalled leader has seen nothing')
 })

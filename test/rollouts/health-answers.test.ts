@@ -1,12 +1,13 @@
 import t from 'tap'
-import { callHealthCheck, type Health } from '../../plugins/rollouts/health-check.ts'
+import type { HealthResult } from '../../model/rollout/health-log.ts'
+import { callHealthCheck } from '../../plugins/rollouts/health-check.ts'
 import { matches } from '../support/matches.ts'
 import { startEndpoint } from './endpoint.ts'
 
 const url = await startEndpoint(t, (request, response) => response.end(decodeURIComponent(request.url!.slice(1))))
 const target = { ring: 'b', tenant: 'a/b', programs: new Map() }
 
-function ask (body: unknown): Promise<Health> {
+function ask (body: unknown): Promise<HealthResult> {
   const check = { name: 'errors', type: 'prometheus', headers: {}, timeoutMs: 60_000 } as const
   return callHealthCheck({ ...check, url: `${url}/${encodeURIComponent(JSON.stringify(body))}` }, target, new AbortController().signal)
 }

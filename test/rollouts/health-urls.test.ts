@@ -1,6 +1,7 @@
 import t from 'tap'
 import type { HealthCheck } from '../../model/rollout.ts'
-import { callHealthCheck, namesInstances } from '../../plugins/rollouts/health-check.ts'
+import { callHealthCheck } from '../../plugins/rollouts/health-check.ts'
+import { namesInstances } from '../../plugins/rollouts/health-urls.ts'
 import { healthRequests } from '../../plugins/rollouts/health-urls.ts'
 import { startEndpoint } from './endpoint.ts'
 

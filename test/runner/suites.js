@@ -100,7 +100,7 @@ const long = {
   ],
   'test/inheritance': ['rings'],
   'test/json': ['patch'],
-  'test/lint': ['imports', 'plain-english', 'strict-checks'],
+  'test/lint': ['cached-cycles', 'imports', 'limits', 'plain-english', 'strict-checks'],
   'test/model': ['command'],
   'test/proposals': ['audit', 'commits', 'erasure', 'lifetime', 'notifications', 'renamed-tenants'],
   'test/protection': ['rollouts', 'work'],

@@ -9,10 +9,10 @@ import type { Stage } from '../../../model/rollout.ts'
 import { Slices } from '../../../lib/pacing/slices.ts'
 import { referenceTo } from '../../http/references.ts'
 import { pauseCauseOf } from '../../../model/rollout/causes.ts'
+import { timesStoreMs } from '../../../model/rollout/decide.ts'
 import { expiryOf } from '../../proposals/keeper.ts'
 import { Permitted } from '../../proposals/permitted.ts'
 import type { Submitted } from '../../proposals/submit.ts'
-import { progressStoreMs } from '../../rollouts/bake.ts'
 import { stagedChanges } from '../../proposals/stages.ts'
 import type { proposal, submitted } from './schemas.ts'
 
@@ -24,7 +24,7 @@ export function renderProposal (request: FastifyRequest, record: ProposalRecord)
   const [approval, write, last] = [approvalOf(record), writeOf(record), events.at(-1)!]
   const permitted = new Permitted(access.of(request), database.access, record)
   // The leader stores the time of a stage only at intervals.
-  const unstoredMs = state === 'running' ? Math.min(Math.max(0, raft.clock.now - record.updatedAt), 2 * progressStoreMs) : 0
+  const unstoredMs = state === 'running' ? Math.min(Math.max(0, raft.clock.now - record.updatedAt), 2 * timesStoreMs) : 0
   return withoutUndefined({
     id,
     needsApproval,

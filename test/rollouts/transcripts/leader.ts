@@ -5,7 +5,7 @@ import type { HealthTarget } from '../../../model/rollout.ts'
 import type { Command, CommandDraft, Outcome, WriteDraft } from '../../../model/types.ts'
 import type { Scope } from '../../../plugins/consumers/inquiries.ts'
 import { RolloutDriver } from '../../../plugins/rollouts/driver.ts'
-import type { Health } from '../../../plugins/rollouts/health-check.ts'
+import type { HealthResult } from '../../../model/rollout/health-log.ts'
 import { Effects } from '../../../plugins/trials/effects.ts'
 import { viewOf } from '../../../plugins/trials/reached.ts'
 import type { Database } from '../../../storage/database/database.ts'
@@ -40,7 +40,7 @@ export class Leader {
   /** The time that an answer about consumers, a write and a health check take. */
   readonly delaysMs = { read: 0, write: 0, health: 0 }
   /** The results of the next calls of the health check. The last one repeats. */
-  health: Array<Health['result']> = ['good']
+  health: Array<HealthResult['result']> = ['good']
   authorRefusal: string | null = null
   /** The number of the next questions about consumers that fail. */
   failingReads = 0
@@ -133,7 +133,7 @@ export class Leader {
     throw new Error('read failed')
   }
 
-  async #checkHealth ({ ring, tenant, programs }: HealthTarget): Promise<Health> {
+  async #checkHealth ({ ring, tenant, programs }: HealthTarget): Promise<HealthResult> {
     const result = this.health.length > 1 ? this.health.shift()! : this.health[0]!
     this.asked.checks++
     this.targets.add(`${ring} in ${tenant} (${[...programs.values()].flat().length} instances)`)

@@ -1,7 +1,6 @@
 import type { Mutant } from './mutant.ts'
 
-const run = 'plugins/rollouts/run.ts'
-const watch = 'plugins/rollouts/last-write.ts'
+const watch = 'model/verdict/watch.ts'
 const step = 'storage/apply/proposal-step.ts'
 
 /** Bugs in rollouts. */
@@ -9,10 +8,13 @@ export const rolloutMutants: readonly Mutant[] = [
   {
     name: 'a new leader repeats a step of a rollout',
     mistake: 26,
-    edits: [
-      { file: run, find: "stage?.state === 'baking' ?", replace: "stage?.state === 'baking' && this.hasConfirmed ?" },
-      { file: run, find: "await this.#step({ type: 'stage-confirmed'", replace: "this.hasConfirmed = true; await this.#step({ type: 'stage-confirmed'" },
-    ],
+    edits: [{
+      file: 'plugins/rollouts/run.ts',
+      find: 'const phase = phaseOf(this.#record, facts, tracker)',
+      replace: `const phase = phaseOf(this.#record, facts, tracker)
+        if (phase.name === 'baking' && !this.hasConfirmed) phase.name = 'confirmed'
+        if (phase.name === 'confirmed') this.hasConfirmed = true`,
+    }],
     seed: 10,
     invariant: 'order of steps',
   },
@@ -48,28 +50,28 @@ export const rolloutMutants: readonly Mutant[] = [
   {
     name: 'the pause of a rollout counts as baking',
     mistake: 27,
-    edits: [{ file: 'plugins/rollouts/bake.ts', find: 'this.#healthyAt = null', replace: '' }],
+    edits: [{ file: watch, find: 'this.#bakingAt = null', replace: '' }],
     seed: 244,
     invariant: 'full baking time',
   },
   {
     name: 'the undo of a last write overwrites a later write',
     mistake: 27,
-    edits: [{ file: watch, find: 'compare: undo.compare,', replace: '' }],
+    edits: [{ file: 'plugins/rollouts/last-write.ts', find: 'compare: undo.compare,', replace: '' }],
     seed: 604,
     invariant: 'later writes stay',
   },
   {
     name: 'the watch of a last write ends with the first confirmation',
     mistake: 27,
-    edits: [{ file: watch, find: 'watched === null && bakeMs > 0', replace: 'false' }],
+    edits: [{ file: watch, find: "this.#phase === 'confirming' && this.#plan.bakeMs > 0", replace: 'false' }],
     seed: 46,
     invariant: 'result of the watch',
   },
   {
     name: 'a node that does not respond causes the undo of a last write',
     mistake: 27,
-    edits: [{ file: watch, find: "verdict.result === 'bad'", replace: "verdict.result === 'bad' || verdict.gaps.length > 0" }],
+    edits: [{ file: 'model/rollout/decide.ts', find: "if (result === 'bad')", replace: "if (result === 'bad' || guarded.gaps.length > 0)" }],
     seed: 694,
     invariant: 'result of the watch',
   },

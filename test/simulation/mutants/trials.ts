@@ -10,7 +10,12 @@ export const trialMutants: readonly Mutant[] = [
     mistake: 28,
     edits: [
       { file: run, find: '    this.#term = term\n', replace: '    this.#term = term; this.factor = record.rollout.trial ? 2 : 1\n' },
-      { file: run, find: 'confirming, view!, stage!)', replace: 'confirming, view!, { ...stage, percent: this.factor * stage.percent })' },
+      { file: run, find: 'const trial = view.fillPlaces()', replace: 'view.factor = this.factor; const trial = view.fillPlaces()' },
+      {
+        file: 'plugins/rollouts/audiences/trial.ts',
+        find: '(confirming, stage)',
+        replace: '(confirming, { ...stage, percent: this.#view.factor * stage.percent })',
+      },
     ],
     seed: 17,
     invariant: 'size of waves',

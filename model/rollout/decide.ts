@@ -1,0 +1,245 @@
+/*
+ * Chooses the next action of a rollout in each phase. These functions change nothing: the driver
+ * in plugins/rollouts collects the facts, and carries out the action.
+ */
+import type { ProposalRecord } from '../proposal-record.ts'
+import { currentStageOf, rolloutLimits, type Retry } from '../rollout.ts'
+import type { Habit, Verdict } from '../verdict/types.ts'
+import type { Watch } from '../verdict/watch.ts'
+import { errorCodeOf, pauseCauseOf } from './causes.ts'
+import type { Advance, LookFacts } from './facts.ts'
+import { currentOf, firstLate, type Failure, type Phase } from './phases.ts'
+import { pauseFor, reasonOf, shortText, type Pause } from './reasons.ts'
+import type { Bake, Tracker } from './tracker.ts'
+
+export interface Look {
+  record: ProposalRecord
+  facts: LookFacts
+  /** It has counted the time of this look. */
+  tracker: Tracker
+}
+
+export type Action = { lookAgainMs?: number } & (
+  /** Do nothing until the next look. */
+  | { type: 'wait' }
+  /** Store the baked time and the wait, so that a new leader continues with them. */
+  | { type: 'store-times' }
+  /** Withdraw the values, and end the rollout. */
+  | { type: 'abort' } & Failure
+  /** Withdraw the values, and start again with the first stage. */
+  | { type: 'retry', reason: string, retry: Retry }
+  /** Pause until the cause ends. The consumers keep the values. */
+  | { type: 'pause', pause: Pause }
+  /** Withdraw the trial, and pause until a person decides. */
+  | { type: 'hold', pause: Pause }
+  | { type: 'resume' }
+  /** Give the values to more processes of the current stage. */
+  | { type: 'start-wave', advance: Advance }
+  /** Start the time of the current stage. */
+  | { type: 'confirm-stage', habits: Habit[] }
+  | { type: 'pass-stage' }
+  /**
+   * Start the next stage that has a consumer, or else the next wave of the remaining processes, or
+   * else make the last write. If that is not possible, the phase is `blocked`, `frozen` or
+   * `failing` for the rest of this look.
+   */
+  | { type: 'advance' }
+)
+
+/** The interval between two looks, unless the action has another one. */
+export const idleLookMs = 2000
+
+/** The interval while a stage or a wave bakes. A rejection does not wait: see `RolloutAlarms`. */
+const bakingLookMs = 5000
+
+/** The interval while a stage or a wave waits for its last reports. */
+const lastLookMs = 500
+
+/** The leader stores the times at this interval. A new leader repeats the rest. */
+export const timesStoreMs = 30_000
+
+/** In these phases, a rollout is aborted after too long a time without progress. */
+const phasesWithDeadline: ReadonlyArray<Phase['name']> = [
+  'blocked', 'confirming', 'advancing', 'resuming', 'widening', 'confirmed', 'baking',
+]
+
+/** Returns the next action of a rollout before its last write. */
+export function decide (phase: Phase, look: Look): Action {
+  const { stage } = look.tracker
+  if (phasesWithDeadline.includes(phase.name) && stage.watch.isOverdue()) return giveUp(phase, look)
+
+  switch (phase.name) {
+    case 'failing':
+      return retryOrAbort(phase, look)
+    case 'held':
+      return look.record.rollout!.isHeld === true ? waitForPerson(look) : holdAfterRestore()
+    case 'frozen':
+      return waitForThaw(phase.reason, look)
+    case 'queued':
+      return pauseOnce(pauseFor('other-rollout', queuedReason), look)
+    case 'blocked':
+      return pauseOnce(phase.pause, look)
+    case 'confirming':
+      return waitForReports(look)
+    case 'advancing':
+      return waitForLastWave(look) ?? { type: 'advance' }
+    case 'resuming':
+      return { type: 'resume' }
+    case 'widening':
+      return waitForLastWave(look) ?? { type: 'start-wave', advance: phase.advance }
+    case 'confirmed':
+      return { type: 'confirm-stage', habits: phase.current.habits }
+    case 'baking':
+      return passOrBake(phase.current.verdict, look)
+  }
+}
+
+const queuedReason =
+  'after an unclear failure, the rollouts for these tenants run one after the other'
+
+function giveUp (phase: Phase, { record, facts, tracker }: Look): Action {
+  const minutes = Math.round(tracker.stage.watch.waitedMs / 60_000)
+  const lastEvent = record.events.at(-1)!
+  const earlierPause = lastEvent.type === 'paused' ? lastEvent : undefined
+  const pause = phase.name === 'blocked' ? phase.pause : earlierPause
+  const awaited = currentOf(record, facts) ?? firstLate(facts)
+  const cause = pause === undefined ? awaited && reasonOf(awaited.verdict, record) : pause.reason
+  const reason = `no progress for ${minutes} minutes: ${cause ?? 'no result'}`
+  const errorCode = pause?.errorCode
+  return { type: 'abort', reason, ...errorCode && { errorCode } }
+}
+
+/** A failure that can have another cause than the values gets a second attempt, but no third. */
+function retryOrAbort ({ failure, setback }: Phase & { name: 'failing' }, look: Look): Action {
+  if (setback === null) return { type: 'abort', ...failure }
+  const isSecondAttempt = look.record.rollout!.retry !== undefined
+  if (isSecondAttempt) return { type: 'abort', reason: `in the second attempt, ${failure.reason}` }
+  const { verdict, explanation, ...retry } = setback
+  return { type: 'retry', reason: failure.reason, retry }
+}
+
+/** The previous cluster may have aborted the rollout after the backup. */
+function holdAfterRestore (): Action {
+  const reason = 'the cluster was restored or recovered. ' +
+    'Check the change, then resume or abort the rollout'
+  return { type: 'hold', pause: pauseFor('restored', reason) }
+}
+
+/** Keeps the rollout paused, and aborts it after `holdSeconds`. */
+function waitForPerson (look: Look): Action {
+  const { holdSeconds } = rolloutLimits
+  const heldMs = look.facts.time - look.record.events.at(-1)!.timestamp
+  if (heldMs >= holdSeconds * 1000) {
+    const reason = `the rollout was not resumed within ${holdSeconds / 86_400} days`
+    return { type: 'abort', reason }
+  }
+  const { bakedMs, waitedMs } = unstoredTimesOf(look)
+  const isHeld = look.record.rollout!.isHeld === true
+  const mustStore = bakedMs > 0 || (!isHeld && waitedMs > timesStoreMs)
+  return { type: mustStore ? 'store-times' : 'wait' }
+}
+
+/** Pauses once for each freeze, and then waits for a person to end it. */
+function waitForThaw (reason: string, look: Look): Action {
+  const { record } = look
+  const hasSameReason = record.events.at(-1)!.reason === shortText(reason)
+  if (pauseCauseOf(record) === 'frozen' && hasSameReason) return waitForPerson(look)
+  return { type: 'pause', pause: pauseFor('frozen', reason) }
+}
+
+/** Pauses unless the rollout is paused for this cause. An event for each detail would be noise. */
+function pauseOnce (pause: Pause, look: Look): Action {
+  const { record } = look
+  const hasSameCause = pauseCauseOf(record) === pause.pauseCause
+  const hasSameError = errorCodeOf(record.events.at(-1)!) === pause.errorCode
+  if (!hasSameCause || !hasSameError) return { type: 'pause', pause }
+  return { type: unstoredTimesOf(look).waitedMs > timesStoreMs ? 'store-times' : 'wait' }
+}
+
+function waitForReports ({ facts, tracker: { lateSince } }: Look): Action {
+  // Only the health check is missing, and its result causes a look.
+  if (lateSince === null) return { type: 'wait' }
+  // Most consumers confirm at once, so the first intervals are short.
+  const lateMs = facts.now - lateSince
+  return { type: 'wait', lookAgainMs: Math.min(idleLookMs, 100 + lateMs / 4) }
+}
+
+/** A wave must be healthy for a short time before the next step. Returns null after this time. */
+function waitForLastWave ({ tracker: { wave } }: Look): Action | null {
+  if (wave === null || isOver(wave)) return null
+  return { type: 'wait', lookAgainMs: nextLookMsOf(wave) }
+}
+
+/** A stage passes after its time, when all its consumers have reported once more. */
+function passOrBake (verdict: Verdict, look: Look): Action {
+  const { stage } = look.tracker
+  const lookAgainMs = nextLookMsOf(stage)
+  if (isOver(stage) && verdict.result === 'good') return { type: 'pass-stage', lookAgainMs }
+  const { bakedMs, waitedMs } = unstoredTimesOf(look)
+  const mustStore = Math.max(bakedMs, waitedMs) > timesStoreMs
+  return { type: mustStore ? 'store-times' : 'wait', lookAgainMs }
+}
+
+/** Returns true if the time has ended, and the health check was good once more after that. */
+function isOver ({ watch: { endedAt }, health }: Bake): boolean {
+  if (endedAt === null) return false
+  return health === null || health.isGoodSince(endedAt)
+}
+
+function nextLookMsOf ({ watch }: Bake): number {
+  return watch.endedAt === null ? Math.min(bakingLookMs, watch.leftMs) : lastLookMs
+}
+
+function unstoredTimesOf ({ record, tracker }: Look): { bakedMs: number, waitedMs: number } {
+  const rollout = record.rollout!
+  const { watch } = tracker.stage
+  return {
+    bakedMs: watch.bakedMs - (currentStageOf(rollout)?.bakedMs ?? 0),
+    waitedMs: watch.waitedMs - (rollout.waitedMs ?? 0),
+  }
+}
+
+export interface LastWriteVerdicts {
+  /** On all consumers of the write. */
+  overall: Verdict
+  /** On those whose failure may cause an undo. Differs only if `overall` is bad. */
+  guarded: Verdict
+}
+
+export type LastWriteAction =
+  | { type: 'wait' }
+  | { type: 'undo', reason: string }
+  /** Leave the write in place, and tell people with the event `unconfirmed`. */
+  | { type: 'warn', result: 'bad' | 'unknown', summary: string }
+  /** Leave the write in place, without an event. */
+  | { type: 'end', result: 'good' | 'unknown', summary: string }
+
+/**
+ * Returns the next action after the last write.
+ *
+ * @param watch it has counted the time of this look, and has passed a phase if `guarded` is good
+ */
+export function decideLastWrite (
+  record: ProposalRecord, { overall, guarded }: LastWriteVerdicts, watch: Watch
+): LastWriteAction {
+  const { result, summary } = guarded
+  if (result === 'bad') {
+    const reason = reasonOf(guarded, record)
+    if (guarded.keepsWrite) return notUndone('the earlier values were bad too', reason)
+    return { type: 'undo', reason }
+  }
+  if (guarded.cause === 'replaced') {
+    return { type: 'end', result: 'unknown', summary: 'a later write has replaced its values' }
+  }
+  const hasEnded = result === 'good' ? watch.phase === 'done' : watch.isOverdue()
+  if (!hasEnded) return { type: 'wait' }
+  if (overall.result === 'bad') {
+    const reason = reasonOf(overall, record)
+    return notUndone('this failure is outside the protection or the freeze', reason)
+  }
+  return result === 'good' ? { type: 'end', result, summary } : { type: 'warn', result, summary }
+}
+
+function notUndone (why: string, reason: string): LastWriteAction {
+  return { type: 'warn', result: 'bad', summary: `not undone, because ${why}: ${reason}` }
+}

@@ -1,0 +1,126 @@
+/* Names the situation of a running rollout. docs/internals/rollouts.md has the diagram. */
+import { proposalLimits, type NewEvent, type ProposalRecord } from '../proposal-record.ts'
+import { freezeText } from '../protection.ts'
+import { currentStageOf, labelOf } from '../rollout.ts'
+import type { Verdict } from '../verdict/types.ts'
+import type { Advance, Judged, LookFacts, Setback } from './facts.ts'
+import type { HealthLog } from './health-log.ts'
+import { pauseFor, pauseForGaps, reasonOf, type Pause } from './reasons.ts'
+
+export type Failure = Pick<NewEvent, 'errorCode'> & { reason: string }
+
+/**
+ * No record stores the phase: each look derives it again. The first phase that applies wins, and a
+ * field is valid only in the phase that has it.
+ */
+export type Phase =
+  /** The values must be withdrawn. With a setback, they may be good. */
+  | { name: 'failing', failure: Failure, setback: Setback | null }
+  /** Only a person can continue the rollout. */
+  | { name: 'held' }
+  /** A freeze would refuse the last write. */
+  | { name: 'frozen', reason: string }
+  /** The rollout has not started, and waits for another one. */
+  | { name: 'queued' }
+  /** A known obstacle stops the rollout, and can end without help. */
+  | { name: 'blocked', pause: Pause }
+  /** Some consumers do not run with the values, or the health check has no good result. */
+  | { name: 'confirming' }
+  // In the remaining phases, all consumers that have the values are healthy.
+  /** No stage runs: before the first, between two, or after the last. */
+  | { name: 'advancing' }
+  /** The record of a running stage is still paused. */
+  | { name: 'resuming' }
+  /** A stage has fewer processes than its percentage demands. */
+  | { name: 'widening', advance: Advance }
+  /** All consumers of a stage have confirmed, and its time has not started. */
+  | { name: 'confirmed', current: Judged }
+  /** The time of a stage runs. */
+  | { name: 'baking', current: Judged }
+
+/** The results of earlier looks. */
+export interface Memory {
+  /** The health check of the stage that bakes, or of the last wave. */
+  readonly health: HealthLog | null
+  /** Since when some consumers do not run with the values. */
+  readonly lateSince: number | null
+}
+
+/** A rollout is blocked if its consumers are late for this time. */
+const lateMsMax = 60_000
+
+export function phaseOf (record: ProposalRecord, facts: LookFacts, memory: Memory): Phase {
+  const { setback, freeze, nextWave } = facts
+  const reason = failureOf(record, facts, memory)
+  if (reason !== null) return { name: 'failing', failure: { reason }, setback }
+
+  if (record.rollout!.isHeld === true || facts.isRestored) return { name: 'held' }
+  if (freeze !== undefined) return { name: 'frozen', reason: freezeText(freeze) }
+  if (facts.waitsForOther) return { name: 'queued' }
+
+  const pause = obstacleOf(record, facts, memory) ?? overdueReportsOf(record, facts, memory)
+  if (pause !== null) return { name: 'blocked', pause }
+  if (firstLate(facts) !== undefined || memory.health?.isAwaited) return { name: 'confirming' }
+
+  const current = currentOf(record, facts)
+  if (current === undefined) return { name: 'advancing' }
+  if (record.state === 'paused') return { name: 'resuming' }
+  if (nextWave !== null) return { name: 'widening', advance: nextWave }
+  if (current.stage!.state === 'confirming') return { name: 'confirmed', current }
+  return { name: 'baking', current }
+}
+
+/** A stage in doubt does not pass (docs/decisions/0182). */
+export function endsStage ({ result, cause }: Verdict): boolean {
+  return result === 'bad' || cause === 'doubt'
+}
+
+/** Returns the verdict on the stage that runs. */
+export function currentOf (record: ProposalRecord, { judged }: LookFacts): Judged | undefined {
+  const current = currentStageOf(record.rollout!)
+  if (current === undefined) return undefined
+  return judged.find(({ stage }) => stage !== undefined && labelOf(stage) === labelOf(current))
+}
+
+/** Returns the first consumers that do not run with the values. */
+export function firstLate ({ judged }: LookFacts): Judged | undefined {
+  return judged.find(({ verdict: { cause } }) => cause !== undefined && cause !== 'baking')
+}
+
+/** Returns the next value of `Memory.lateSince`. An obstacle neither starts nor ends this time. */
+export function lateSinceOf (
+  record: ProposalRecord, facts: LookFacts, memory: Memory
+): number | null {
+  if (obstacleOf(record, facts, memory) !== null) return memory.lateSince
+  if (firstLate(facts) === undefined) return null
+  return memory.lateSince ?? facts.now
+}
+
+function failureOf (record: ProposalRecord, facts: LookFacts, { health }: Memory): string | null {
+  const { setback, judged, authorRefusal } = facts
+  if (setback !== null) return `${reasonOf(setback.verdict, record)}; ${setback.explanation}`
+  const bad = judged.find(({ verdict }) => endsStage(verdict))
+  if (bad !== undefined) return reasonOf(bad.verdict, record)
+  if (record.events.length > proposalLimits.events) return 'the rollout has paused too often'
+  return health?.failure ?? authorRefusal
+}
+
+function obstacleOf (record: ProposalRecord, facts: LookFacts, { health }: Memory): Pause | null {
+  const late = firstLate(facts)
+  if (late?.verdict.cause === 'incomplete') {
+    const { gaps } = late.verdict
+    return pauseForGaps(gaps.length > 0 ? gaps : [reasonOf(late.verdict, record)])
+  }
+  if (late?.isEmpty) {
+    return pauseFor('empty-ring', `the ring ${labelOf(late.stage!)} no longer has a consumer`)
+  }
+  const doubt = health?.doubt ?? null
+  return doubt === null ? null : pauseFor('health-unknown', doubt)
+}
+
+function overdueReportsOf (record: ProposalRecord, facts: LookFacts, memory: Memory): Pause | null {
+  const late = firstLate(facts)
+  const lateMs = facts.now - (memory.lateSince ?? facts.now)
+  if (late === undefined || lateMs < lateMsMax) return null
+  return pauseFor('no-confirmation', `no confirmation from ${reasonOf(late.verdict, record)}`)
+}

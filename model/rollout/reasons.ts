@@ -1,0 +1,40 @@
+/* Words the reasons that the record of a rollout stores. */
+import { count } from '../../lib/amounts.ts'
+import { escapeLine } from '../../lib/escape-controls.ts'
+import { consumerName } from '../consumer.ts'
+import { isWithin } from '../names.ts'
+import { proposalLimits, type NewEvent, type ProposalRecord } from '../proposal-record.ts'
+import type { PauseCause } from '../rollout.ts'
+import type { Verdict } from '../verdict/types.ts'
+
+export type Pause = NewEvent & { type: 'paused', pauseCause: PauseCause }
+
+export function pauseFor (pauseCause: PauseCause, reason: string): Pause {
+  return { type: 'paused', pauseCause, reason }
+}
+
+/** @param gaps sentences that say why consumers can be missing */
+export function pauseForGaps (gaps: string[]): Pause {
+  return pauseFor('incomplete-list', `the list of consumers is incomplete. ${gaps.join(' ')}`)
+}
+
+/** Describes the first consumer behind a verdict. */
+export function reasonOf (
+  { suspects, summary }: Pick<Verdict, 'suspects' | 'summary'>, { tenants }: ProposalRecord
+): string {
+  const [first] = suspects.instances
+  if (first === undefined) return summary
+  // The readers of a rollout have rights for the names at its start.
+  const isReadable = tenants.some((tenant) => isWithin(first.tenant, tenant))
+  if (!isReadable) return 'a consumer in a renamed tenant: details are hidden'
+  const more = suspects.count === 1 ? '' : ` and ${count(suspects.count - 1, 'other consumer')}`
+  return `${consumerName(first)}${more}: ${first.problem}`
+}
+
+/** A reason can contain the text of a consumer or a hook. */
+export function shortText (reason: string): string {
+  const characters = [...escapeLine(Buffer.from(reason.slice(0, 4096)).toString())]
+  const max = proposalLimits.reasonCharacters
+  if (characters.length <= max) return characters.join('')
+  return `${characters.slice(0, max - 3).join('')}...`
+}

@@ -1,0 +1,140 @@
+import type { ProposalRecord } from '../proposal-record.ts'
+import { currentStageOf, isTrialStage, labelOf, type Rollout, type Stage } from '../rollout.ts'
+import { Watch, type Timing } from '../verdict/watch.ts'
+import type { LookFacts } from './facts.ts'
+import { HealthLog } from './health-log.ts'
+import { lateSinceOf, type Memory, type Phase } from './phases.ts'
+import { holdSecondsOf, type Wave } from './waves.ts'
+
+/** The time and the health of a stage or a wave. */
+export interface Bake {
+  watch: Watch
+  /** Null without a health check, and before the consumers have confirmed. */
+  health: HealthLog | null
+}
+
+/**
+ * The leader's memory of one rollout between two looks. A new leader starts again from the times
+ * in the record.
+ */
+export class Tracker implements Memory {
+  /** Its wait is valid in all phases. Its baked time is valid while a stage is `baking`. */
+  stage: Bake
+  /** Valid from the start of a wave until a stage is `baking`, or the trial is withdrawn. */
+  wave: Bake | null = null
+  lateSince: number | null = null
+  /** The current stage of the rollout when `stage` was created. */
+  #tracked: Stage | undefined
+
+  constructor (rollout: Rollout) {
+    this.#tracked = currentStageOf(rollout)
+    this.stage = bakeOfStage(rollout)
+    // The record does not say for how long an earlier leader has watched the last wave.
+    if (rollout.trial !== undefined) this.startWave(rollout, { isFirst: true })
+  }
+
+  get health (): HealthLog | null {
+    return (this.wave ?? this.stage).health
+  }
+
+  /** Call this at the start of each look. */
+  follow (rollout: Rollout): void {
+    const stage = currentStageOf(rollout)
+    if (!isSameState(stage, this.#tracked)) {
+      this.#tracked = stage
+      this.stage = bakeOfStage(rollout)
+    }
+    if (stage?.state === 'baking' || rollout.trial === undefined) this.wave = null
+  }
+
+  /** Call this after the step of another party, who may have paused and resumed the rollout. */
+  reload ({ waitedMs }: Rollout): void {
+    this.#interruptBaking()
+    this.stage.watch.restartWaiting(waitedMs)
+  }
+
+  /** Returns the times for the verdict on a stage. Those that have passed need no more time. */
+  timingOf (stage: Stage | undefined, now: number): Timing {
+    const isCurrent = stage !== undefined && isSameState(stage, this.#tracked)
+    return isCurrent ? this.stage.watch.timing(now) : { bakeMs: 0, watchedMs: 0 }
+  }
+
+  /** @param rollout with the wave */
+  startWave (rollout: Rollout, wave: Pick<Wave, 'isFirst'>): void {
+    const { stages } = rollout
+    const isAfterStages = stages.every(({ state }) => state === 'passed' || state === 'skipped')
+    const goal = isAfterStages ? 'rest' : currentStageOf(rollout)?.percent ?? 100
+    const watch = new Watch('stage', { bakeMs: 1000 * holdSecondsOf(stages, goal, wave) })
+    watch.startBaking()
+    // After the stages, a wave must also pass the last health check of a percentage.
+    const checked = stages.findLast((stage) => isTrialStage(stage) && stage.check !== undefined)
+    const health = isAfterStages && checked !== undefined ? new HealthLog(checked) : null
+    this.wave = { watch, health }
+  }
+
+  /**
+   * Counts the time since the last look. Only the time between two healthy looks is baking time,
+   * so neither a pause nor a time without a leader is (docs/decisions/0157).
+   */
+  count ({ name }: Phase, record: ProposalRecord, facts: LookFacts): void {
+    if (name === 'failing') return
+    this.lateSince = lateSinceOf(record, facts, this)
+    switch (name) {
+      case 'held':
+      case 'frozen':
+      case 'queued':
+        return this.interrupt()
+      case 'blocked':
+      case 'confirming':
+        this.#interruptBaking()
+        return this.#countWaiting(facts)
+      case 'resuming':
+      case 'confirmed':
+        return this.#countHealthyWaiting(facts)
+      case 'widening':
+      case 'advancing':
+        this.#countHealthyWaiting(facts)
+        return this.wave?.watch.countBaking(facts.lookedAt)
+      case 'baking':
+        this.#countHealthyWaiting(facts)
+        return this.stage.watch.countBaking(facts.lookedAt)
+    }
+  }
+
+  /** The time since the last look counts neither as baking nor as waiting. */
+  interrupt (): void {
+    this.#interruptBaking()
+    this.stage.watch.interruptWaiting()
+  }
+
+  #interruptBaking (): void {
+    this.stage.watch.interruptBaking()
+    this.wave?.watch.interruptBaking()
+  }
+
+  /** Baking time is progress, so only the time before and after it is a wait. */
+  #countHealthyWaiting (facts: LookFacts): void {
+    const { watch } = this.stage
+    if (watch.phase === 'baking' && watch.leftMs > 0) watch.restartWaiting()
+    else this.#countWaiting(facts)
+  }
+
+  #countWaiting ({ lookedAt, judged }: LookFacts): void {
+    const isReturning = judged.some(({ verdict }) => verdict.isReturning)
+    this.stage.watch.countWaiting(lookedAt, { isReturning })
+  }
+}
+
+function bakeOfStage (rollout: Rollout): Bake {
+  const stage = currentStageOf(rollout)
+  const watch = new Watch('stage', { bakeMs: 1000 * (stage?.seconds ?? 0) })
+  watch.restartWaiting(rollout.waitedMs)
+  if (stage?.state !== 'baking') return { watch, health: null }
+  watch.startBaking(stage.bakedMs)
+  return { watch, health: stage.check === undefined ? null : new HealthLog(stage) }
+}
+
+function isSameState (a: Stage | undefined, b: Stage | undefined): boolean {
+  if (a === undefined || b === undefined) return a === b
+  return labelOf(a) === labelOf(b) && a.state === b.state
+}

@@ -1,0 +1,130 @@
+import { groupBy } from '../../../lib/group-by.ts'
+import { isWithin, parentOf } from '../../../model/names.ts'
+import type { ProposalRecord } from '../../../model/proposal-record.ts'
+import {
+  currentStageOf, isTrialStage, withCurrentStage, type HealthTarget, type Rollout, type Stage,
+} from '../../../model/rollout.ts'
+import type { Advance, Judged, Setback } from '../../../model/rollout/facts.ts'
+import { pauseFor, pauseForGaps, type Pause } from '../../../model/rollout/reasons.ts'
+import type { Timing } from '../../../model/verdict/watch.ts'
+import type { Crew } from '../../trials/crews.ts'
+import type { TrialView } from '../../trials/trial-view.ts'
+import { isUnderWay } from '../overlap.ts'
+import { healthTargetOf, type Audience, type StageStart } from './audience.ts'
+
+/** The processes that the leader picks. They have the values while the record names them. */
+export class TrialAudience implements Audience {
+  readonly #view: TrialView
+  readonly #record: ProposalRecord
+  readonly #rollout: Rollout
+
+  constructor (view: TrialView, record: ProposalRecord) {
+    this.#view = view
+    this.#record = record
+    this.#rollout = record.rollout!
+  }
+
+  async start (stage: Stage): Promise<StageStart | null> {
+    const wave = this.#nextWave(this.#rollout, stage)
+    const advance = wave ?? { rollout: this.#rollout }
+    const { trial } = advance.rollout
+    if (trial === undefined) return null
+    // The places of earlier stages count, unless the stage is only for other tenants.
+    const isWithoutProcess = stage.group !== undefined && wave === null && !this.#hasPlaces(stage)
+    if (isWithoutProcess) return null
+    return { ...advance, rollout: { ...advance.rollout, trial: { ...trial, moved: [] } }, stage }
+  }
+
+  widen (stage: Stage): Advance | null {
+    // A stage that bakes gets no more processes, unless other writes have taken the values out of
+    // the trials of all that it has.
+    const isTried = this.#view.crews.some(({ places }) => places.length > 0)
+    if (stage.state === 'baking' && isTried) return null
+    const confirming = withCurrentStage(this.#rollout, { bakedMs: 0, state: 'confirming' })
+    return this.#nextWave(confirming, stage)
+  }
+
+  /** All stages with a percentage share one trial, so it has one verdict. */
+  judge (timingOf: (stage: Stage | undefined) => Timing): Judged[] {
+    const current = currentStageOf(this.#rollout)
+    const stage = current !== undefined && isTrialStage(current) ? current : undefined
+    return [{ verdict: this.#view.judge(timingOf(stage)), stage, isEmpty: false, habits: [] }]
+  }
+
+  setbackOf ({ verdict }: Judged): Setback | null {
+    return this.#view.setbackOf(verdict)
+  }
+
+  async healthTargets (stage: Stage): Promise<HealthTarget[]> {
+    const picked = this.#view.picked.filter(({ tenantId }) => this.#isFor(stage, tenantId))
+    const byTenant = groupBy(picked, ({ tenant }) => tenant)
+    return [...byTenant].map(([tenant, instances]) => healthTargetOf(stage, tenant, instances))
+  }
+
+  /**
+   * Returns the next wave of the processes that no stage has reached, or null for the last write.
+   *
+   * @param rollout without pending stages
+   */
+  waveOfRest (rollout: Rollout): Advance | null {
+    const wave = this.#view.nextWave('rest')
+    return wave && { rollout: { ...rollout, trial: wave.trial }, wave }
+  }
+
+  /** Returns a reason why no stage, no wave and no last write may start now. */
+  findObstacle (): Pause | null {
+    const { gaps, crews } = this.#view
+    // A program whose processes are unknown for the moment would get no canary.
+    if (gaps.length > 0) return pauseForGaps(gaps)
+    const awaited = crews.find(({ isAwaited, places }) => isAwaited && places.length === 0)
+    if (awaited !== undefined) {
+      const { name, tenant } = awaited.sample
+      return pauseForGaps([`The instances of ${name} in ${tenant} are reconnecting.`])
+    }
+    return isUnderWay(this.#record) ? null : this.#findObstacleToStart()
+  }
+
+  #findObstacleToStart (): Pause | null {
+    const lacking = this.#view.lacking(this.#rollout.retry?.awaits)
+    if (lacking !== undefined) {
+      const name = lacking.slice(lacking.indexOf(' ') + 1)
+      const reason = `the second attempt waits until the instances of ${name} are back`
+      return pauseFor('recovering', reason)
+    }
+    const untested = this.#findUntestedTenant()
+    if (untested === undefined) return null
+    const reason = `no ring of ${untested} has a consumer, and its instances do not accept trials`
+    return pauseFor('no-consumers', reason)
+  }
+
+  /** Finds a changed tenant that would pass only because the ring of another one has a consumer. */
+  #findUntestedTenant (): string | undefined {
+    const rings = this.#rollout.stages.flatMap((stage) => stage.rings.map(({ name }) => name))
+    const running = this.#view.crews.filter(({ free, untried }) => free.length + untried.length > 0)
+    const used = rings.filter((ring) => running.some(({ sample }) => isWithin(sample.tenant, ring)))
+    if (used.length === 0) return undefined
+    const tested = new Set(used.map(parentOf))
+    const changed = rings.map(parentOf).filter((tenant) => this.#record.tenants.includes(tenant))
+    const untested = new Set(changed.filter((tenant) => !tested.has(tenant)))
+    const found = running.find((crew) => untested.has(crew.sample.tenant) && refusesTrials(crew))
+    return found?.sample.tenant
+  }
+
+  #nextWave (rollout: Rollout, stage: Stage): Advance | null {
+    const wave = this.#view.nextWave(stage.percent!, (tenant) => this.#isFor(stage, tenant))
+    return wave && { rollout: { ...rollout, trial: wave.trial }, wave }
+  }
+
+  #hasPlaces (stage: Stage): boolean {
+    return this.#view.crews.some(({ sample, places }) => (
+      places.length > 0 && this.#isFor(stage, sample.tenantId)))
+  }
+
+  #isFor (stage: Stage, tenant: number): boolean {
+    return this.#view.isOf(stage, this.#rollout.stages, tenant)
+  }
+}
+
+function refusesTrials ({ free, untried }: Crew): boolean {
+  return free.length === 0 && untried.some(({ cause }) => cause === 'library')
+}
