@@ -2,6 +2,7 @@ import { countText } from '../../lib/amounts.ts'
 import type { RawJson } from '../../model/json/raw-json.ts'
 import type { TenantHistory } from '../../presentation/responses.ts'
 import type { Moment } from './place.ts'
+import { missingIn } from './old-node.ts'
 
 /** Each change in the history of a tenant names a tenant. */
 export type HistoryChange = TenantHistory<RawJson>['changes'][number] & { tenant: string }
@@ -17,9 +18,8 @@ export function boundOf (moment: Moment): string {
  *
  * @param cut the sentence for a list whose own start is missing
  */
-export function describeMissing ({ trimmed, missing }: HistoryPage, cut: string): string[] {
-  // Release 0.3.0 ends the list at the first gap.
-  const { all, children, childCount } = missing ?? { all: trimmed, children: [], childCount: 0 }
+export function describeMissing (page: HistoryPage, cut: string): string[] {
+  const { all, children, childCount } = missingIn(page)
   const rest = childCount - children.length
   return [
     ...all ? [cut] : [],

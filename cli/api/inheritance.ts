@@ -2,10 +2,11 @@ import { Option } from 'commander'
 import type { CollectionPage, Key, KeyPage, Tenant } from '../../presentation/responses.ts'
 import { isDecimal } from '../../model/names.ts'
 import type { RawJson } from '../../model/json/raw-json.ts'
-import { nullIfRefused, RejectedError, type StreamCall } from './call.ts'
+import { nullIfRefused, type StreamCall } from './call.ts'
 import { collectionPath, keyPath, tenantPath } from './paths.ts'
 import type { Target } from './target.ts'
 import { readJson } from './raw-json.ts'
+import { lacksParameter } from './old-node.ts'
 
 /** The fields that `inherit=true` adds to a value. */
 export interface Origin {
@@ -31,7 +32,7 @@ export function inheriting (send: StreamCall, own?: boolean): StreamCall {
   if (own === true) return send
   return (method, path, ...rest) => (
     send(method, `${path}${path.includes('?') ? '&' : '?'}inherit=true`, ...rest).catch((error: unknown) => {
-      if (!(error instanceof RejectedError) || error.problem.field !== 'inherit') throw error
+      if (!lacksParameter(error, 'inherit')) throw error
       return send(method, path, ...rest)
     }))
 }

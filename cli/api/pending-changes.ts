@@ -13,6 +13,7 @@ import { parseWithChanges } from './parse-with-changes.ts'
 import { findTenant } from './place.ts'
 import { isSubmission, type SubmitOptions } from './post-write.ts'
 import { findReachedRollouts, type Get } from './tenant-rollouts.ts'
+import { lacksProposals } from './old-node.ts'
 
 /** A tenant, a collection or a key. */
 export interface Name {
@@ -63,8 +64,8 @@ export class PendingChanges {
       if (isPlan) await pending.#add('proposals')
     } catch (error) {
       if (!(error instanceof RejectedError)) throw error
-      // Earlier releases have no rollouts, and a caller who can only write sees none.
-      if (error.problem.status! >= 500 && error.code !== 'CLUSTER_VERSION_TOO_LOW') pending.#failure = error
+      // A caller who can only write sees none.
+      if (error.problem.status! >= 500 && !lacksProposals(error)) pending.#failure = error
     }
     return pending
   }

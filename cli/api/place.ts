@@ -10,6 +10,7 @@ import { readJson } from './raw-json.ts'
 import { readDump, readDumpLines } from './read-dump.ts'
 import type { Target } from './target.ts'
 import { printWarning } from '../terminal/print-warning.ts'
+import { lacksParameter } from './old-node.ts'
 
 /** A tenant with its child tenants, or a collection. */
 export interface PlaceName {
@@ -156,7 +157,7 @@ export async function openSnapshot (
   const path = `/snapshot?${new URLSearchParams({ tenant, ...query })}`
   if (collection === undefined) return (await send('GET', path)).body
   const { body } = await send('GET', `${path}&${new URLSearchParams({ collection })}`).catch((error: unknown) => {
-    if (!(error instanceof RejectedError) || error.problem.field !== 'collection') throw error
+    if (!lacksParameter(error, 'collection')) throw error
     return send('GET', path)
   })
   return body

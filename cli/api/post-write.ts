@@ -4,7 +4,7 @@ import { ExplainedError } from '../../lib/explained-error.ts'
 import { jsonWith } from '../../model/json/raw-json.ts'
 import type { StageRequest } from '../../model/rollout.ts'
 import { RejectedError, type StreamCall } from './call.ts'
-import { oldNodeError } from './old-node.ts'
+import { explainMissingProposals } from './old-node.ts'
 
 export interface SubmitOptions {
   propose?: true | undefined
@@ -35,15 +35,17 @@ export async function postWrite (
   const extended = jsonWith(content, {
     propose: JSON.stringify(propose), stages: JSON.stringify(stages), rollout: JSON.stringify(rollout),
   })
-  return await buffer((await send('POST', path, headers, extended).catch(explainSubmission)).body)
+  return await buffer((await explainSubmission(send('POST', path, headers, extended))).body)
 }
 
-/** Handles the error of a request about a proposal. */
-export function explainSubmission (error: unknown): never {
+/** Explains the errors of a request about a proposal. */
+export function explainSubmission<Answer> (answer: Promise<Answer>): Promise<Answer> {
+  return answer.catch(explainMissingProposals).catch(explainStages)
+}
+
+function explainStages (error: unknown): never {
   if (!(error instanceof RejectedError)) throw error
   const { code, field = '' } = error.problem
-  const isUnknown = /^\/(propose|stages)$/.test(field) && error.message.includes('is not a known')
-  if (isUnknown || code === 'ROUTE_NOT_FOUND') throw oldNodeError('proposals and rollouts')
   if (!field.startsWith('/stages') || code === 'STAGES_REQUIRED') throw error
   const [, , index] = field.split('/')
   const subject = index === undefined ? '--stages' : `stage ${Number(index) + 1}`

@@ -3,6 +3,7 @@ import { bodyOf } from '../../clients/node/src/http.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import type { Settings } from '../../presentation/responses.ts'
 import { callOf, openStreamCall, RejectedError } from './call.ts'
+import { isSettingsTag } from './old-node.ts'
 
 export const settingsPath = '/cluster/settings'
 
@@ -10,15 +11,14 @@ const attemptsMax = 30
 
 /**
  * Reads the cluster settings and writes the result of `change`. Starts again if another caller has changed them in
- * between. Before cluster version 4, a node sends no entity tag, and the last write wins.
+ * between. If the node sends no entity tag, the last write wins.
  */
 export async function updateSettings (urls: string, change: (settings: Settings) => Partial<Settings>): Promise<void> {
   const send = await openStreamCall(urls)
   for (let attempt = 1; attempt <= attemptsMax; attempt++) {
     const { headers: { etag }, body } = await send('GET', `${settingsPath}?consistency=linearizable`)
     const changes = change(JSON.parse(await bodyOf(body)))
-    // A proxy can add its own tag to the response of an older node.
-    const condition = etag === undefined || !/"[0-9a-f]{32}"$/.test(etag) ? {} : { 'if-match': etag }
+    const condition = isSettingsTag(etag) ? { 'if-match': etag } : {}
     const call = callOf((method, path, headers, text) => send(method, path, { ...headers, ...condition }, text))
     try {
       await call('PUT', settingsPath, changes)

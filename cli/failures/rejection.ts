@@ -14,6 +14,8 @@ export interface ProblemBody extends Partial<Violations> {
   /** The part of the body that was rejected, and the invalid field, as JSON pointers. */
   pointer?: string
   field?: string
+  /** Why the field is invalid, or why the tenant is frozen. */
+  reason?: string
   /** Set if the tenant, the collection or the key does not exist. */
   tenant?: string
   collection?: string
@@ -29,7 +31,6 @@ export interface ProblemBody extends Partial<Violations> {
   canStage?: boolean
   temporaryValue?: { tenant: string, collection: string, key: string }
   /** Set if the code is TENANT_FROZEN. */
-  reason?: string
   identity?: string
   root?: string
   createdAt?: string

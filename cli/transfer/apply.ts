@@ -26,6 +26,7 @@ import { assertNoRefusedValues, checkValues, printFindings } from '../sealing/ch
 import { isSubmission, isSubmitted, type SubmitOptions } from '../api/post-write.ts'
 import { printStaging } from '../terminal/staging.ts'
 import { withRollout } from '../api/with-rollout.ts'
+import { oldNodeTexts } from '../api/old-node.ts'
 
 export interface ApplyOptions extends SubmitOptions {
   url: string
@@ -74,7 +75,7 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
       throw error instanceof NotAtomicError ? new ExplainedError(`nothing was submitted, because ${error.reason}. Divide the files.`) : error
     }
     // Scripts must continue to work during an upgrade.
-    if (error instanceof OldNodeError) stderr.write('changewell: this node cannot check or write all keys at once. Upgrade it.\n')
+    if (error instanceof OldNodeError) stderr.write(`changewell: ${oldNodeTexts.atomicImports}\n`)
     else if (!(error instanceof NotAtomicError) || inParts === false) throw error
     return null
   }

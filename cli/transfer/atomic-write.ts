@@ -3,7 +3,7 @@ import { importBytesMax, importChangesMax } from '../../model/import-limits.ts'
 import { jsonWith } from '../../model/json/raw-json.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import { openStreamCall, RejectedError } from '../api/call.ts'
-import { explainMissingRings } from '../api/old-node.ts'
+import { explainMissingRings, lacksRoute, mayLackUpdatesInImports } from '../api/old-node.ts'
 import { creationsOf, deletesOf, putsOf, reasonOf, targetOf } from './changes.ts'
 import { renderChange, type Change } from '../api/change.ts'
 import { forceHint, isSchemaRefusal } from './collection-updates.ts'
@@ -93,8 +93,8 @@ function renderUpdate ({ tenant, collection, update }: MissingUpdate): string {
 }
 
 /** The cluster runs an earlier release, or the updates make the write too large. */
-function needsSeparateUpdates ({ problem: { status, code = '' } }: RejectedError): boolean {
-  return status === 413 || ['ROUTE_NOT_FOUND', 'INVALID_FIELD', 'CLUSTER_VERSION_TOO_LOW'].includes(code)
+function needsSeparateUpdates (error: RejectedError): boolean {
+  return error.problem.status === 413 || mayLackUpdatesInImports(error)
 }
 
 export function isDenied (error: unknown): boolean {
@@ -105,7 +105,7 @@ function explain (error: RejectedError, changes: Array<Change | MissingUpdate>):
   const { status, code, pointer, field } = error.problem
   const place = /^\/changes\/(\d+)/.exec(pointer ?? field ?? '')?.[1]
   if (place === undefined) {
-    if (code === 'ROUTE_NOT_FOUND') return new OldNodeError()
+    if (lacksRoute(error)) return new OldNodeError()
     if (status === 413 && code !== 'PROPOSAL_TOO_LARGE') return new NotAtomicError('the node or a proxy rejects a request of this size')
   }
   // After other errors, such as a timeout, the write may still commit.

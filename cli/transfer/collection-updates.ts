@@ -8,6 +8,7 @@ import { inLine } from '../terminal/guard.ts'
 import type { MissingUpdate } from './comparison.ts'
 import { printLongWarning } from '../terminal/print-warning.ts'
 import { nameOf } from '../api/item.ts'
+import { lacksRoute, oldNodeTexts } from '../api/old-node.ts'
 
 /** Describes each update on one line. */
 export function listUpdates (updates: readonly MissingUpdate[]): string {
@@ -61,7 +62,7 @@ export async function writeUpdates (updates: readonly MissingUpdate[], options: 
       if (isSchemaRefusal(error)) {
         throw new ExplainedError(`all values are written, but this step failed: ${describe(missing)}, because ${reasonOf(error)}\n${forceHint}`)
       }
-      const reason = error.code === 'ROUTE_NOT_FOUND' ? 'This node runs a release without sharing and schemas. Upgrade all members.' : error.message
+      const reason = lacksRoute(error) ? oldNodeTexts.sharingAndSchemas : error.message
       throw new ExplainedError(`all values are written, but this step failed: ${describe(missing)}. Run the command again to write the rest.\n${reason}`)
     })
   }

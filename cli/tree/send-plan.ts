@@ -6,7 +6,7 @@ import { jsonWith } from '../../model/json/raw-json.ts'
 import { splitContent, type MarkChange } from '../../model/mark.ts'
 import { describeViolation, type Violation, type Violations } from '../../model/schema-violation.ts'
 import { RejectedError, type StreamCall } from '../api/call.ts'
-import { explainMissingRings, explainOldNode } from '../api/old-node.ts'
+import { explainMissingRings, explainOldNode, lacksChangeType, oldNodeTexts } from '../api/old-node.ts'
 import { subjectOf } from './describe-plan.ts'
 import { requestText, type PlannedChange } from './plan.ts'
 import type { Folder } from './read-folder.ts'
@@ -34,8 +34,6 @@ const violationRequestsMax = 20
 
 /** The caller handles these rejections. */
 const passedCodes = ['STAGES_REQUIRED', 'TENANT_FROZEN', 'ROLLOUT_CONFLICT', 'MARK_CHANGED', 'MARK_LIMIT_REACHED']
-
-const earlierTypes = ['put', 'delete', 'tenant-create', 'collection-create']
 
 /**
  * Makes all changes in one atomic write, or asks whether the cluster would accept them.
@@ -117,18 +115,14 @@ async function explainViolations ({ violations, truncated }: Violations, { sourc
 
 async function explain (error: RejectedError, changes: PlannedChange[], { folder }: SendOptions): Promise<Error> {
   const { status, code, pointer, field } = error.problem
-  const [, index, part] = /^\/changes\/(\d+)(?:\/(\w+))?/.exec(field ?? pointer ?? '') ?? []
+  const [, index] = /^\/changes\/(\d+)/.exec(field ?? pointer ?? '') ?? []
   if (index === undefined) {
     if (status !== 413 || code === 'PROPOSAL_TOO_LARGE') return error
     return new ExplainedError('nothing was written, because the node or a proxy rejects a request of this size. ' +
       `Apply subfolders one by one.\n${singleFileAdvice}`)
   }
   const change = changes[Number(index)]!
-  const isUnknown = code === 'INVALID_FIELD' && !earlierTypes.includes(change.type) && ['type', 'shared', 'pattern', 'schema', 'ifSchemas'].includes(part!)
-  if (isUnknown && /allowed|one of|known/.test(error.message)) {
-    return new ExplainedError('the node runs a release that cannot change sharing and schemas, or delete collections and tenants, ' +
-      'in one write. Nothing was written. Upgrade all members, then retry. To see which members remain, run: changewell status')
-  }
+  if (lacksChangeType(error, change)) return new ExplainedError(oldNodeTexts.changeTypes)
   const reason = code === 'PRECONDITION_FAILED'
     ? 'another client has changed this key. Run the command again to compare it again.'
     : error.message.replace(' Nothing was written.', '')

@@ -1,8 +1,9 @@
 import { gapsOf, type Consumer } from '../../model/consumer.ts'
 import { judge } from '../../model/verdict/judge.ts'
 import type { End, Habit, Process, Verdict } from '../../model/verdict/types.ts'
-import { RejectedError, type Call } from '../api/call.ts'
+import type { Call } from '../api/call.ts'
 import { listConsumers } from '../api/consumers.ts'
+import { lacksRoute } from '../api/old-node.ts'
 
 /** The body of `POST /verdicts`. */
 export interface VerdictRequest {
@@ -32,7 +33,7 @@ export class VerdictSource {
     try {
       return (await this.#call<Verdict>('POST', '/verdicts', request)).body
     } catch (error) {
-      if (!(error instanceof RejectedError) || error.code !== 'ROUTE_NOT_FOUND') throw error
+      if (!lacksRoute(error)) throw error
       return await this.#judgeLists(request)
     }
   }

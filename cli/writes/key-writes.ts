@@ -6,7 +6,7 @@ import { ExplainedError } from '../../lib/explained-error.ts'
 import type { PatchType } from '../../model/json/patch/index.ts'
 import { jsonWith, RawJson } from '../../model/json/raw-json.ts'
 import { assertCanWait, waitForConsumers, type WaitOptions } from './wait.ts'
-import { explainOldNode } from '../api/old-node.ts'
+import { explainMissingExpiry, explainMissingPatches, explainOldNode } from '../api/old-node.ts'
 import { writeIfLocked } from './if-lock.ts'
 import { printRevision } from '../terminal/print-revision.ts'
 import { timeText } from '../terminal/time.ts'
@@ -16,7 +16,7 @@ import { keyWords, type Target } from '../api/target.ts'
 import { findEffective, inheritedFrom, inheriting, type EffectiveValue } from '../api/inheritance.ts'
 import { toJsonText } from '../api/raw-json.ts'
 import { describeReach, readReach, withReach } from '../api/reach.ts'
-import { openStreamCall, RejectedError } from '../api/call.ts'
+import { openStreamCall } from '../api/call.ts'
 import { PendingChanges } from '../api/pending-changes.ts'
 import { keyPath } from '../api/paths.ts'
 import { endText, isTemporary } from '../terminal/expiry.ts'
@@ -59,8 +59,8 @@ export async function putValue (target: Target, key: string, data: Buffer, optio
   await assertCanWait(options, target.tenant)
   const pending = await PendingChanges.list(url, false)
   const written = options.ifLock
-    ? (await writeIfLocked(send, [change], { tags: tag, message }).catch(explainUnknownExpiry))[0]!
-    : await jsonOf((await send('PUT', keyPath(target, key), headers, content).catch(explainUnknownExpiry)).body) as WrittenKey
+    ? (await writeIfLocked(send, [change], { tags: tag, message }).catch(explainMissingExpiry))[0]!
+    : await jsonOf((await send('PUT', keyPath(target, key), headers, content).catch(explainMissingExpiry)).body) as WrittenKey
   await pending.warn([], [change])
   await finishWrite(target, written, options)
 }
@@ -96,15 +96,6 @@ export async function warnAboutTemporaryValue (target: Target, key: string, opti
   printWarning(`this makes the key permanent. Its current value ends ${endText(current)}.`)
 }
 
-/** A node of an earlier release does not know the fields. */
-export function explainUnknownExpiry (error: unknown): never {
-  if (!(error instanceof RejectedError) || !error.message.includes('is not a known')) throw error
-  const field = /(?:^|\/)(ttlSeconds|keepPrevious|lease)$/.exec(error.problem.field ?? '')?.[1]
-  if (field === undefined) throw error
-  const feature = field === 'keepPrevious' ? '--for' : 'keys that expire'
-  throw new ExplainedError(`the node runs a release without ${feature}. Nothing was written. Upgrade all members, then retry.`)
-}
-
 /** Prints the response to the write of one key, and waits for the consumers if the options ask for it. */
 export async function finishWrite (target: Target, response: WrittenKey, options: WriteOptions): Promise<void> {
   const { revision, expiresAt } = response
@@ -132,7 +123,7 @@ export async function postChanges<Body> (changes: Change[], options: WriteOption
   const { url, dryRun, tag, message } = options
   const fields = { dryRun: dryRun ?? false, tags: tag, message }
   const content = jsonWith(fields, { changes: `[${changes.map(renderChange).join()}]` })
-  const text = await postWrite(await openStreamCall(url), '/imports', content, options).catch(explainUnknownExpiry)
+  const text = await postWrite(await openStreamCall(url), '/imports', content, options).catch(explainMissingExpiry)
   return JSON.parse(text.toString()) as Body
 }
 
@@ -192,10 +183,8 @@ export async function patchValue (
   await warnAboutReplacedValue(target, key, options)
   await assertCanWait(options, target.tenant)
   const pending = await PendingChanges.list(url, false)
-  const { body } = await inheriting(send)('PATCH', `${keyPath(target, key)}?${query}`, headers, text).catch((error: unknown) => {
-    if (!(error instanceof RejectedError) || error.code !== 'METHOD_NOT_ALLOWED') return explainUnknownExpiry(error)
-    throw new ExplainedError('the node runs a release without patches. Upgrade it, or run: changewell edit')
-  })
+  const { body } = await inheriting(send)('PATCH', `${keyPath(target, key)}?${query}`, headers, text)
+    .catch(explainMissingPatches).catch(explainMissingExpiry)
   const written = await jsonOf(body) as WrittenKey
   await pending.warn([], [{ ...target, key }])
   await finishWrite(target, written, options)

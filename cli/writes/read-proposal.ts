@@ -10,6 +10,7 @@ export async function readProposal (
   url: string, id: number
 ): Promise<{ proposal: ProposalDetails<RawJson>, text: string }> {
   const send = await openStreamCall(url)
-  const text = await buffer((await send('GET', `/proposals/${id}`).catch(explainSubmission)).body)
+  const { body } = await explainSubmission(send('GET', `/proposals/${id}`))
+  const text = await buffer(body)
   return { proposal: parseWithChanges(text), text: text.toString() }
 }

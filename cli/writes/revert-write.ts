@@ -3,6 +3,7 @@ import type { Change, ChangePage, Revert } from '../../presentation/responses.ts
 import { ExplainedError } from '../../lib/explained-error.ts'
 import type { Call } from '../api/call.ts'
 import { tenantPath } from '../api/paths.ts'
+import { oldNodeTexts } from '../api/old-node.ts'
 
 /** Thrown if no revert takes back exactly the write. */
 export class NoExactRevertError extends ExplainedError {}
@@ -20,7 +21,7 @@ export async function revertWrite (
   const [first] = changes
   const isPlain = first !== undefined && changes.every((change) => (
     change.tenant === first.tenant && change.collection === first.collection && change.key !== undefined))
-  const unsupported = new NoExactRevertError('the node runs a release without undo, and a revert cannot take back this write.')
+  const unsupported = new NoExactRevertError(oldNodeTexts.undo)
   if (!isPlain) throw unsupported
   const keys = new Set(changes.map(({ key }) => key))
   const scope = { collection: first.collection!, ...keys.size === 1 && { key: first.key! } }

@@ -11,7 +11,7 @@ import { count } from '../../lib/amounts.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
 import { RejectedError, type Call } from '../api/call.ts'
 import { nameOf } from '../api/item.ts'
-import { oldNodeError } from '../api/old-node.ts'
+import { explainMissingUndo, lacksRoute } from '../api/old-node.ts'
 import { listViolations } from '../failures/violations.ts'
 import { shellWord } from '../../lib/shell-word.ts'
 import { NoExactRevertError, revertWrite } from './revert-write.ts'
@@ -33,7 +33,7 @@ export async function undoWrite (call: Call, write: Write): Promise<string> {
   const message = `Undo revision ${write.revision}, which a consumer did not apply`
   try {
     return await undoInNode(call, write, message).catch(async (error: unknown) => {
-      if (!(error instanceof RejectedError) || error.code !== 'ROUTE_NOT_FOUND') throw error
+      if (!lacksRoute(error)) throw error
       return `The write was undone at revision ${await revertWrite(call, write, message)}.`
     })
   } catch (error) {
@@ -52,11 +52,13 @@ async function undoInNode (call: Call, { revision }: Write, message: string): Pr
   return [...warningsOf(undo), result].join('\n')
 }
 
-/** Handles the error of an undo. */
-export function explainUndo (error: unknown): never {
+/** Explains the errors of a request for an undo. */
+export function explainUndo<Answer> (answer: Promise<Answer>): Promise<Answer> {
+  return answer.catch(explainMissingUndo).catch(addAdvice)
+}
+
+function addAdvice (error: unknown): never {
   if (!(error instanceof RejectedError)) throw error
-  if (error.code === 'ROUTE_NOT_FOUND') throw oldNodeError('undo')
-  if (error.problem.field === '/tenant' && error.message.includes('is not a known')) throw oldNodeError('undo --tenant')
   error.message = error.message.replace('The field /tenant', '--tenant') + commandsAfter(error)
   throw error
 }

@@ -6,7 +6,7 @@ import { authorText } from '../../../presentation/author-text.ts'
 import { isPushed, refText, withCommitLink } from '../../../presentation/commit-text.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import { callOnce, nullIfRefused, openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
+import { callOnce, nullIfRefused, openStreamCall, type StreamCall } from '../../api/call.ts'
 import { boundOf, describeMissing, type HistoryChange, type HistoryPage } from '../../api/history-pages.ts'
 import { tenantPath } from '../../api/paths.ts'
 import type { Moment } from '../../api/place.ts'
@@ -18,6 +18,7 @@ import { table } from '../../terminal/table.ts'
 import { timeText } from '../../terminal/time.ts'
 import { exactChangeLine, inheritanceNote } from '../../writes/change-line.ts'
 import { parseWithChanges } from '../../writes/listed-changes.ts'
+import { explainMissingApprovals } from '../../api/old-node.ts'
 
 export interface PeriodOptions {
   url: string
@@ -84,7 +85,7 @@ async function * readPages (
   const query = new URLSearchParams({ inherit: 'true', consistency: 'linearizable', since: since ? boundOf(since) : '0' })
   if (until !== undefined) query.set('until', boundOf(until))
   for (;;) {
-    const { body } = await send('GET', `${tenantPath(tenant)}/history?${query}`).catch(explainOldNode)
+    const { body } = await send('GET', `${tenantPath(tenant)}/history?${query}`).catch(explainMissingApprovals)
     const page = parseWithChanges<HistoryPage>(await buffer(body))
     yield page
     if (page.next === null) return
@@ -96,11 +97,6 @@ async function warnIfRenamed (url: string, name: string): Promise<void> {
   const tenant = await callOnce<Tenant>(url, 'GET', tenantPath(name)).catch(nullIfRefused)
   if (tenant === null || String(tenant.revision) === tenant.id) return
   printWarning(`${name} got its name at revision ${tenant.revision}. For other tenants that had this name, audit their parent or their id.`)
-}
-
-function explainOldNode (error: unknown): never {
-  if (!(error instanceof RejectedError) || error.problem.field !== 'inherit') throw error
-  throw new ExplainedError('the node runs a release without approvals. Upgrade it, or run: changewell history')
 }
 
 function approvalOf (change: HistoryChange): Approval {

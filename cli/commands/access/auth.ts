@@ -1,10 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
 import type { IssuedToken } from '../../../presentation/responses.ts'
-import { openCall, RejectedError } from '../../api/call.ts'
+import { isRejection, openCall } from '../../api/call.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { printIssuedToken } from './issued-token.ts'
+import { awaitsUpgrade } from '../../api/old-node.ts'
 
 /** A restored or upgraded cluster needs a moment to raise its version. */
 const attemptsMax = 3
@@ -27,12 +28,11 @@ async function enable ({ url, json }: NodeOptions): Promise<void> {
     try {
       return printIssuedToken((await call<IssuedToken>('POST', '/auth/enable', {})).body, json)
     } catch (error) {
-      const code = error instanceof RejectedError ? error.code : undefined
-      if (code === 'UNAUTHENTICATED') {
+      if (isRejection(error, 'UNAUTHENTICATED')) {
         throw new ExplainedError('authentication is already on. Set --token or --user. If the administrator\'s token is lost, see ' +
           'docs/operating/access.md.')
       }
-      if (code !== 'CLUSTER_VERSION_TOO_LOW' || attempt === attemptsMax) throw error
+      if (!awaitsUpgrade(error) || attempt === attemptsMax) throw error
       await sleep(1000)
     }
   }

@@ -4,9 +4,10 @@ import { ChangewellError, isTemporary } from '../../../clients/node/src/error.ts
 import type { DeviceFlow, Granted, PendingSignIn, SignInIssuers } from '../../../presentation/responses.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
-import { RejectedError, type Call } from '../../api/call.ts'
+import type { Call } from '../../api/call.ts'
 import type { Profile } from '../../api/profile.ts'
 import { sessionOf } from '../../api/session.ts'
+import { lacksRoute } from '../../api/old-node.ts'
 
 /** RFC 8628, section 3.5 */
 const slowDownSeconds = 5
@@ -39,8 +40,7 @@ export async function signInIssuers (call: Call): Promise<string[]> {
   try {
     return (await call<SignInIssuers>('GET', '/auth/sso')).body.issuers.map(({ name }) => name)
   } catch (error) {
-    // The node is too old.
-    if (error instanceof RejectedError && error.code === 'ROUTE_NOT_FOUND') return []
+    if (lacksRoute(error)) return []
     throw error
   }
 }

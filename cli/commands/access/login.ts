@@ -14,6 +14,7 @@ import {
   defaultProfile, profileOption, readProfile, saveProfile, withProfileLock, type PartialSettings, type Profile,
 } from '../../api/profile.ts'
 import { signInIssuers, signInWithDevice } from './device-flow.ts'
+import { lacksRoute, oldNodeTexts } from '../../api/old-node.ts'
 
 interface Options extends Omit<PartialSettings, 'url'> {
   /** Name of the profile. */
@@ -90,7 +91,7 @@ async function exchange (url: string, user: string, identity: string | null): Pr
     return { token, expiresAt: new Date(Date.now() + expiresSeconds * 1000).toISOString() }
   } catch (error) {
     if (!(error instanceof RejectedError)) throw error
-    const reason = error.code === 'ROUTE_NOT_FOUND' ? 'The node is too old.' : error.message
+    const reason = lacksRoute(error) ? oldNodeTexts.login : error.message
     if (identity !== null) stderr.write(`changewell: the profile stores your password, because the cluster cannot replace it with a token. ${reason}\n`)
     return { user }
   }

@@ -22,6 +22,7 @@ import { explainRejection } from '../../failures/rejection.ts'
 import { unsealOption, type KeyValue, type UnsealOptions } from '../../sealing/opener.ts'
 import { inLine } from '../../terminal/guard.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
+import { lacksInheritance } from '../../api/old-node.ts'
 
 export interface SubscriptionOptions extends UnsealOptions {
   url: string
@@ -224,8 +225,7 @@ async function openReplica (options: ReplicaOptions, rings: RingChoice | undefin
     throw new ChangewellError({ ...problem, status: 400 })
   } catch (error) {
     if (!(error instanceof ChangewellError)) throw error
-    // A node of an older release has no shared collections.
-    if (error.code === 'INHERITANCE_UNSUPPORTED' && rings === undefined) return await openReplica(options, rings, false)
+    if (lacksInheritance(error) && rings === undefined) return await openReplica(options, rings, false)
     if (isRejection(error)) throw new ExplainedError(explain(error, options.tenant))
     throw new ExplainedError(`${error.message}\nThere is no copy on disk yet. Check --url.`)
   }

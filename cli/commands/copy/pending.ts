@@ -14,6 +14,7 @@ import { contentIn, keyOf, present } from '../../tree/items.ts'
 import { isRemoval } from '../../tree/plan.ts'
 import type { Folder } from '../../tree/read-folder.ts'
 import { isSameJson } from '../../tree/tree.ts'
+import { lacksProposals } from '../../api/old-node.ts'
 
 /** A rollout or a proposal. The lists omit its changes of data that the folder does not manage. */
 export interface Pending extends ProposalSummary {
@@ -46,9 +47,8 @@ export async function listPending (send: StreamCall, tenant: string): Promise<Pr
     return newest.filter((each) => each.state === 'open' || isRolling(each) || each.isWatched)
   } catch (error) {
     if (!(error instanceof RejectedError)) throw error
-    // Earlier releases have no rollouts. The read of the data explains a wrong name or a missing role.
-    const isOld = error.code === 'ROUTE_NOT_FOUND' || error.code === 'CLUSTER_VERSION_TOO_LOW'
-    if (isOld || [400, 401, 403].includes(error.problem.status!)) return []
+    // The read of the data explains a wrong name or a missing role.
+    if (lacksProposals(error) || [400, 401, 403].includes(error.problem.status!)) return []
     throw error
   }
 }

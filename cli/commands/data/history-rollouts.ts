@@ -3,6 +3,7 @@ import type { PlaceName } from '../../api/place.ts'
 import { readJson } from '../../api/raw-json.ts'
 import { readTenantRollouts, type ReachedRollout } from '../../api/tenant-rollouts.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
+import { oldNodeTexts } from '../../api/old-node.ts'
 
 /** Returns the rollouts for a place that are running, or were aborted since a time. They have made no last write. */
 export async function readRollouts (
@@ -13,7 +14,7 @@ export async function readRollouts (
     return found.flatMap((rollout) => partIn(rollout, place, own) ?? [])
   } catch (error) {
     if (!(error instanceof RejectedError) || error.problem.status !== 404) throw error
-    if (error.problem.code !== 'TENANT_NOT_FOUND') printWarning('the node runs a release whose history lists no running or aborted rollouts.')
+    if (error.problem.code !== 'TENANT_NOT_FOUND') printWarning(oldNodeTexts.rolloutsInHistory)
     return []
   }
 }

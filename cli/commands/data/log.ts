@@ -14,7 +14,7 @@ import { shownAuthor } from '../../terminal/shown-author.ts'
 import { timeText } from '../../terminal/time.ts'
 import { findCurrentPlace, meaningsOf, throwMissing, unlessMissing, type Moment, type PlaceName } from '../../api/place.ts'
 import { readJson, toJsonText } from '../../api/raw-json.ts'
-import { nullIfRefused, openCall, openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
+import { nullIfRefused, openCall, openStreamCall, type StreamCall } from '../../api/call.ts'
 import { boundOf, describeMissing, type HistoryChange as Change, type HistoryPage as Page } from '../../api/history-pages.ts'
 import { ReviewRecords } from '../../api/review-records.ts'
 import { nameOf } from '../../api/item.ts'
@@ -23,6 +23,7 @@ import { createsPlace, describePastChange, describePromotion, parseWithChanges }
 import { HistoryGuards } from './history-guards.ts'
 import { HistoryHints } from './history-hints.ts'
 import { readRollouts } from './history-rollouts.ts'
+import { lacksParameter, oldNodeTexts } from '../../api/old-node.ts'
 
 export interface Options {
   url: string
@@ -112,8 +113,8 @@ function pageReader (send: StreamCall, { tenant, collection }: PlaceName, option
     try {
       return parseWithChanges(await buffer((await send('GET', `${tenantPath(tenant)}/history?${query}`)).body))
     } catch (error) {
-      if (!inherits || !(error instanceof RejectedError) || error.problem.field !== 'inherit') throw error
-      const reason = 'the node runs a release whose history has no inherited changes'
+      if (!inherits || !lacksParameter(error, 'inherit')) throw error
+      const reason = oldNodeTexts.inheritedHistory
       if (!isTopLevel(tenant)) {
         if (inherit) throw new ExplainedError(`${reason}. Upgrade it, or run the command for each ancestor.`)
         printWarning(`${reason}.`)

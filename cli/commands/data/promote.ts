@@ -6,7 +6,7 @@ import { count, shortList } from '../../../lib/amounts.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
 import { listValues, type ListedPlace, type ListedValue } from '../../writes/other-values.ts'
-import { explainOldNode } from '../../api/old-node.ts'
+import { exclusionsOf, explainOldNode } from '../../api/old-node.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { inLine } from '../../terminal/guard.ts'
 import { inheriting } from '../../api/inheritance.ts'
@@ -171,8 +171,7 @@ function explain (error: RejectedError): Error {
 }
 
 function describeKept (promotion: Promotion, { tenant }: Place): string {
-  // Nodes of earlier releases exclude no keys.
-  const { excluded = [], excludedCount = 0, sealed = [], sealedCount = 0 } = promotion
+  const { excluded, excludedCount, sealed, sealedCount } = exclusionsOf(promotion)
   const { kept, keptCount, skipped, skippedCount } = promotion
   const line = (title: string, keys: Promotion['kept'], total: number): string => (
     total === 0 ? '' : `${inLine(`${title}: ${shortList(keys.map(({ collection, key }) => `${collection}/${key}`), total)}`)}\n`)

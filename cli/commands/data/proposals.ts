@@ -10,8 +10,8 @@ import { reviewWarnings } from '../../../presentation/review.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { jsonWith, type RawJson } from '../../../model/json/raw-json.ts'
 import { isRolling } from '../../../model/proposal-record.ts'
-import { callOnce, isRejection } from '../../api/call.ts'
-import { oldNodeError } from '../../api/old-node.ts'
+import { callOnce } from '../../api/call.ts'
+import { explainMissingErasure } from '../../api/old-node.ts'
 import { idArgument, messageOption } from '../../options/arguments.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { confirm } from '../../terminal/confirm.ts'
@@ -159,10 +159,7 @@ async function review (id: number, options: ApproveOptions): Promise<string> {
 
 async function erase (id: number, { url, json, yes }: NodeOptions & { yes?: true }): Promise<void> {
   if (!yes) await confirm(`Erase the values, the message and the reasons of proposal ${id} for good?`, 'the erasure')
-  await callOnce(url, 'DELETE', `/proposals/${id}`).catch((error: unknown) => {
-    const isOld = isRejection(error, 'METHOD_NOT_ALLOWED') || isRejection(error, 'ROUTE_NOT_FOUND')
-    throw isOld ? oldNodeError('the erasure of proposals') : error
-  })
+  await callOnce(url, 'DELETE', `/proposals/${id}`).catch(explainMissingErasure)
   if (json) printJson({ id, erased: true })
   else stdout.write(`proposal ${id}: erased\n`)
   stderr.write('The history, other proposals and earlier backups can have the same values. ' +
@@ -186,5 +183,5 @@ function printState (proposal: ProposalSummary, json: true | undefined): void {
 }
 
 async function request<Body> (url: string, method: 'GET' | 'POST', path: string, body?: object): Promise<Body> {
-  return await callOnce<Body>(url, method, path, body).catch(explainSubmission)
+  return await explainSubmission(callOnce<Body>(url, method, path, body))
 }

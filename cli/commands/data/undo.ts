@@ -93,7 +93,7 @@ async function run (revision: number, options: Options): Promise<void> {
 }
 
 async function post (send: StreamCall, path: string, request: object, options: SubmitOptions): Promise<Result> {
-  const text = await postWrite(send, path, JSON.stringify(request), options).catch(explainUndo)
+  const text = await explainUndo(postWrite(send, path, JSON.stringify(request), options))
   return { ...parseWithChanges<Undo<RawJson>>(text), text: text.toString() }
 }
 

@@ -13,6 +13,7 @@ import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { shellWord } from '../../../lib/shell-word.ts'
 import { parseStagesArgument } from '../../writes/submission.ts'
+import { assertKnowsPercentages } from '../../api/old-node.ts'
 
 /** Adds the subcommand `rollouts defaults`. */
 export function addDefaultStages (command: Command): void {
@@ -60,8 +61,7 @@ async function assertUsable (call: Call, tenant: Tenant, stage: string): Promise
   if (percentOf(stage) === undefined) {
     throw new ExplainedError(`there is no ring ${ring}. Create it with: changewell tenants create ${shellWord(ring)} --ring`)
   }
-  const { clusterVersion = 1 } = (await call<{ clusterVersion?: number }>('GET', '/cluster')).body
-  if (clusterVersion < 4) throw new ExplainedError(`the stage ${stage} needs cluster version 4. Upgrade all members, or name a ring.`)
+  await assertKnowsPercentages(call, stage)
 }
 
 async function findTenant (call: Call, reference: string): Promise<Tenant | null> {

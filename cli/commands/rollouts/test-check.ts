@@ -3,7 +3,8 @@ import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import type { HealthCheck } from '../../../model/rollout.ts'
 import type { HealthCheckTest } from '../../../presentation/responses.ts'
-import { callOnce, RejectedError } from '../../api/call.ts'
+import { callOnce } from '../../api/call.ts'
+import { lacksRoute, oldNodeTexts } from '../../api/old-node.ts'
 
 const fixes = {
   unreachable: 'Check the URL, --timeout, and that each node can reach the server and trusts its certificate.',
@@ -25,12 +26,12 @@ export async function testCheck (urls: string, check: HealthCheck, isStrict: boo
     note(`warning: ${text}`)
   }
   const test = await callOnce<HealthCheckTest>(urls, 'POST', '/cluster/health-checks/test', check).catch((error: unknown) => {
-    if (error instanceof RejectedError && error.code === 'ROUTE_NOT_FOUND') return null
+    if (lacksRoute(error)) return null
     throw error
   })
   if (test === null) {
-    if (check.allowHttp === true) throw new ExplainedError('--allow-http needs release 0.4.0. Upgrade all members, or use https.')
-    return warn('this node cannot test a check, or fill in {name}, {instances} and {hosts}. Upgrade it to release 0.4.0.')
+    if (check.allowHttp === true) throw new ExplainedError(oldNodeTexts.httpChecks)
+    return warn(oldNodeTexts.checkTests)
   }
   const { result, cause } = test
   const reason = escapeLine(test.reason ?? '')

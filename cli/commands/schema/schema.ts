@@ -22,6 +22,7 @@ import type { Target } from '../../api/target.ts'
 import { readList } from '../../api/raw-json.ts'
 import { inferSchema } from './infer.ts'
 import { schemaPath, setSchema } from '../../api/set-schema.ts'
+import { lacksRoute, oldNodeTexts } from '../../api/old-node.ts'
 
 interface Options {
   url: string
@@ -133,7 +134,7 @@ function nameOf ({ tenant, collection }: Target): string {
 function explain (target: Target): (error: unknown) => never {
   return (error) => {
     if (!(error instanceof RejectedError)) throw error
-    if (error.code === 'ROUTE_NOT_FOUND') error.message = 'this node runs a release without schemas. Upgrade all members.'
+    if (lacksRoute(error)) error.message = oldNodeTexts.schemas
     if (error.code === 'SCHEMA_NOT_FOUND') {
       error.message = error.message.replace(/ List its schemas .*$/, () => ` To list the schemas and their tenants, run: changewell schema ls ${nameOf(target)}`)
     }

@@ -1,10 +1,11 @@
 import type { ProposalDetails, ProposalEventPage, Tenant } from '../../../../presentation/responses.ts'
-import { nullIfRefused, RejectedError } from '../../../api/call.ts'
+import { nullIfRefused } from '../../../api/call.ts'
 import { tenantPath } from '../../../api/paths.ts'
 import type { LineChange } from '../../../writes/change-line.ts'
 import { parseWithChanges } from '../../../writes/listed-changes.ts'
 import { missedNotice, type Notice } from './notice.ts'
 import type { Watched } from './watched.ts'
+import { lacksProposals } from '../../../api/old-node.ts'
 
 export type ProposalEvent = ProposalEventPage['events'][number]
 
@@ -57,9 +58,7 @@ export class EventReader {
       const query = this.sequence === undefined ? '' : `?since=${this.sequence}`
       return JSON.parse((await this.#watched.read(`/proposals/events${query}`)).toString()) as ProposalEventPage
     } catch (error) {
-      // A cluster has no proposals until all its members are upgraded.
-      const isOld = error instanceof RejectedError && ['ROUTE_NOT_FOUND', 'CLUSTER_VERSION_TOO_LOW'].includes(error.code!)
-      if (!isOld) throw error
+      if (!lacksProposals(error)) throw error
       return { events: [], last: this.sequence ?? 0, atEnd: true }
     }
   }
