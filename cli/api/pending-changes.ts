@@ -46,6 +46,7 @@ export class PendingChanges {
   readonly #summaries = new Map<number, ProposalSummary>()
   readonly #printed = new Set<string>()
   #failure: ExplainedError | undefined
+  #needsProposals = true
 
   private constructor (send: StreamCall) {
     this.#send = send
@@ -58,16 +59,15 @@ export class PendingChanges {
    */
   static async list (url: string, isPlan = true): Promise<PendingChanges> {
     const pending = new PendingChanges(await openStreamCall(url))
-    try {
-      // The second list also has a proposal whose rollout starts between the requests.
-      await pending.#add('rollouts')
-      if (isPlan) await pending.#add('proposals')
-    } catch (error) {
-      if (!(error instanceof RejectedError)) throw error
-      // A caller who can only write sees none.
-      if (error.problem.status! >= 500 && !lacksProposals(error)) pending.#failure = error
-    }
+    await pending.#tryToAdd('rollouts')
+    if (isPlan) await pending.addProposals()
     return pending
+  }
+
+  /** Lists the proposals, unless that is done. This list also has a rollout that has started since the first one. */
+  async addProposals (): Promise<void> {
+    if (this.#needsProposals) await this.#tryToAdd('proposals')
+    this.#needsProposals = false
   }
 
   /**
@@ -87,6 +87,17 @@ export class PendingChanges {
   }
 
   readonly #get: Get = async <Body>(path: string) => (await callOf(this.#send)<Body>('GET', path)).body
+
+  async #tryToAdd (kind: 'rollouts' | 'proposals'): Promise<void> {
+    try {
+      await this.#add(kind)
+    } catch (error) {
+      if (!(error instanceof RejectedError)) throw error
+      this.#needsProposals = false
+      // A caller who can only write sees none.
+      if (error.problem.status! >= 500 && !lacksProposals(error)) this.#failure = error
+    }
+  }
 
   async #add (kind: 'rollouts' | 'proposals'): Promise<void> {
     for (let query = ''; ;) {

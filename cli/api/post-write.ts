@@ -9,7 +9,7 @@ import { explainMissingProposals } from './old-node.ts'
 export interface SubmitOptions {
   propose?: true | undefined
   stages?: StageRequest[] | undefined
-  /** Uses the stages of the protections. No flag sets it: see `withRollout`. */
+  /** Uses the stages of the protections. No flag sets it: see `sendWrite`. */
   rollout?: true | undefined
   /** The reason. `declareEmergency` adds it to the requests. */
   emergency?: string | undefined

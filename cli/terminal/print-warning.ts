@@ -1,7 +1,7 @@
 import { stderr } from 'node:process'
 import { escapeLine } from '../../lib/escape-controls.ts'
 
-/** The warnings of the running `withoutRepeatedWarnings`. */
+/** The warnings since `omitRepeatedWarnings`. */
 let printed: Set<string> | null = null
 
 /** Prints a warning as one line on standard error, and escapes its control characters. */
@@ -15,8 +15,7 @@ export function printLongWarning (warning: string): void {
   printed?.add(warning)
 }
 
-/** Runs a task that can repeat its first steps. */
-export async function withoutRepeatedWarnings (task: () => Promise<void>): Promise<void> {
+/** From now on, this process prints each warning only once. */
+export function omitRepeatedWarnings (): void {
   printed = new Set()
-  await task().finally(() => { printed = null })
 }

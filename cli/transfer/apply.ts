@@ -25,12 +25,12 @@ import { writeInParts } from './write-in-parts.ts'
 import { assertNoRefusedValues, checkValues, printFindings } from '../sealing/check-values.ts'
 import { isSubmission, isSubmitted, type SubmitOptions } from '../api/post-write.ts'
 import { printStaging } from '../terminal/staging.ts'
-import { withRollout } from '../api/with-rollout.ts'
 import { oldNodeTexts } from '../api/old-node.ts'
+import type { AppliedWrite, Outcome, WriteMode, WritePlan } from '../api/write-plan.ts'
 
 export interface ApplyOptions extends SubmitOptions {
   url: string
-  dryRun?: true
+  dryRun?: true | undefined
   delete?: true
   yes?: true
   message?: string
@@ -42,9 +42,11 @@ export interface ApplyOptions extends SubmitOptions {
   keepsOlderValues?: boolean
   /** Gets each key that is not in the atomic write, because it is unchanged or written in parts. */
   onKey?: KeyListener
+  /** The data that `--wait` confirms, without the revisions of the write. Only `import` has this option. */
+  awaited?: AppliedWrite
 }
 
-/** Adds the options of `apply` to a command. */
+/** Adds the options of `planApply` to a command. */
 export function addApplyOptions (command: Command): Command {
   return addNodeOptions(command)
     .option('--dry-run', 'Print the differences, and check that the cluster would accept them: + added, ~ changed, - deleted')
@@ -54,14 +56,14 @@ export function addApplyOptions (command: Command): Command {
 }
 
 /**
- * Writes the data of a source to a cluster, except keys that already have the same data there. The changes are one
- * atomic write if they fit into one. Keys that other clients change in the meantime are not overwritten.
+ * Compares a source with a cluster, and returns the plan that writes the differences. They are one atomic write if they
+ * fit into one. Keys that other clients change in the meantime are not overwritten. With `--dry-run`, prints the
+ * differences.
  *
- * @returns the revisions before and after the write, the proposal or rollout, or null if there was no atomic write
- * @throws ExplainedError, before anything is written if the source is invalid
+ * @throws ExplainedError if the source is invalid
  */
-export async function apply (source: Source, options: ApplyOptions): Promise<Import | Submitted | null> {
-  const { url, dryRun, yes, message, inParts, onKey } = options
+export async function planApply (source: Source, options: ApplyOptions): Promise<WritePlan> {
+  const { url, dryRun, yes, message, inParts, onKey, awaited } = options
   const fault = message === undefined ? null : validateMessage(message)
   if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)
   const isImport = inParts !== undefined
@@ -89,51 +91,80 @@ export async function apply (source: Source, options: ApplyOptions): Promise<Imp
   const summary = `${added} to add, ${changed} to change, ${deleted} to delete, ${unchanged} unchanged`
   const scopes = comparison.topPlaces().map((place): Scope => (
     { ...place, hasChildren: true, includes: (name) => comparison.determines(name) }))
-  const warnOfPending = (options: ApplyOptions): Promise<void> => (
-    pending.warn(scopes, changes ?? [...comparison.differences(), ...comparison.removals], options))
-  const checkAndWarn = async (options: ApplyOptions): Promise<void> => {
-    await check(changes, updates, { ...options, dryRun: true })
-    await warnOfPending(options)
-  }
+  const differences = () => changes ?? [...comparison.differences(), ...comparison.removals]
   if (dryRun === true) {
     const values = showsValues && changes !== null ? describeChanges(changes, before) : null
     // Programs read the list of names, so values go to standard output only on a terminal.
     if (values !== null && !stdout.isTTY) stderr.write(values)
     stdout.write(`${(stdout.isTTY ? values : null) ?? listDifferences(comparison)}${listUpdates(updates)}${summary}\n`)
-    const reach = describeReach(await readReach(url, changes ?? [...comparison.differences(), ...comparison.removals]))
+    const reach = describeReach(await readReach(url, differences()))
     if (reach !== '') (stdout.isTTY ? stdout : stderr).write(reach)
-    return withRollout(options, checkAndWarn).then(() => null, allowParts)
   }
-  if (deleted > 0 && yes !== true && !options.propose) {
-    if (changes !== null && stdin.isTTY) await withRollout(options, checkAndWarn).catch(allowParts)
+
+  async function checkAndWarn (mode: WriteMode): Promise<void> {
+    await check(changes, updates, { ...options, ...mode, dryRun: true })
+    await pending.warn(scopes, differences(), mode)
+  }
+
+  async function confirmDeletions (mode: WriteMode): Promise<void> {
+    if (deleted === 0 || yes === true || options.propose) return
+    if (changes !== null && stdin.isTTY) await checkAndWarn(mode).catch(allowParts)
     await confirm(`${summary}. Continue?`, 'the deletion of keys')
   }
-  const result = await withRollout(options, async (options) => {
-    if (changes === null) return null
-    if (!isSubmission(options)) return await writeTogether(changes, updates, options)
-    stderr.write(`${summary}\n`)
-    await warnOfPending(options)
-    return { written: await writeAtomically(url, changes, options, updates), remaining: [] }
-  }).catch(allowParts)
-  const written = result?.written ?? null
-  if (isSubmission(options) || isSubmitted(written)) return written
-  if (result === null && options.emergency === undefined) await assertUnrestricted(url, comparison)
-  let remaining = result?.remaining ?? updates
-  const beforeValues = async (): Promise<void> => {
-    if (options.checksSchemas === true) remaining = await writeSchemasEarly(remaining, options)
+
+  async function write (): Promise<Outcome> {
+    return await writeRest(changes && await writeTogether(changes, updates, options).catch(allowParts))
   }
-  if (result === null) await writeInParts(comparison, source, { url, message, count, onKey, beforeValues })
-  await writeUpdates(remaining, options)
-  await warnOfPending(options)
-  if (isImport && stderr.isTTY) printCreations(creationsOf(comparison))
-  stdout.write(`${listUpdates(updates)}${added} added, ${changed} changed, ${deleted} deleted, ${unchanged} unchanged\n`)
-  return written
+
+  async function submit (mode: WriteMode): Promise<Outcome> {
+    if (changes === null) return await writeRest(null)
+    stderr.write(`${summary}\n`)
+    await pending.warn(scopes, changes, mode)
+    const result = await writeAtomically(url, changes, { ...options, ...mode }, updates)
+      .then((written) => ({ written, remaining: [] }), allowParts)
+    const written = result?.written ?? null
+    // Without --propose and --stages, the command completes a write that has not become a rollout.
+    return isSubmission(options) || isSubmitted(written) ? outcomeOf(written) : await writeRest(result)
+  }
+
+  /**
+   * Writes what the atomic write lacks, and prints the result.
+   *
+   * @param result null if there was no atomic write
+   */
+  async function writeRest (result: AtomicResult | null): Promise<Outcome> {
+    if (result === null && options.emergency === undefined) await assertUnrestricted(url, comparison)
+    let remaining = result?.remaining ?? updates
+    const beforeValues = async (): Promise<void> => {
+      if (options.checksSchemas === true) remaining = await writeSchemasEarly(remaining, options)
+    }
+    if (result === null) await writeInParts(comparison, source, { url, message, count, onKey, beforeValues })
+    await writeUpdates(remaining, options)
+    await pending.warn(scopes, differences(), options)
+    if (isImport && stderr.isTTY) printCreations(creationsOf(comparison))
+    stdout.write(`${listUpdates(updates)}${added} added, ${changed} changed, ${deleted} deleted, ${unchanged} unchanged\n`)
+    return outcomeOf(result?.written ?? null)
+  }
+
+  function outcomeOf (written: Import | Submitted | null): Outcome {
+    if (isSubmitted(written)) return { type: 'submitted', submitted: written }
+    return awaited === undefined ? { type: 'done' } : { type: 'applied', write: { ...awaited, ...written } }
+  }
+
+  return { preview: (mode) => checkAndWarn(mode).catch(allowParts), confirm: confirmDeletions, write, submit }
 }
 
-/** Makes one atomic write, which includes the updates if possible. `remaining` has the updates that it lacks. */
+interface AtomicResult {
+  /** Null without changes. */
+  written: Import | Submitted | null
+  /** The updates that the write lacks. */
+  remaining: MissingUpdate[]
+}
+
+/** Makes one atomic write, which includes the updates if possible. */
 async function writeTogether (
   changes: Change[], updates: MissingUpdate[], options: ApplyOptions
-): Promise<{ written: Import | Submitted | null, remaining: MissingUpdate[] }> {
+): Promise<AtomicResult> {
   // A new schema can refuse an older value. The schema that an update replaces can refuse all values.
   const replacing = updates.filter(({ replacesSchema }) => replacesSchema)
   const hasFallback = options.keepsOlderValues === true && replacing.length < updates.length

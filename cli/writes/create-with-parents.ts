@@ -6,9 +6,12 @@ import type { Change } from '../api/change.ts'
 import { explainMissingRings, explainOldNode } from '../api/old-node.ts'
 import { tenantPath } from '../api/paths.ts'
 import { printCreations } from '../api/print-creations.ts'
-import { postChanges } from './key-writes.ts'
+import { ChangeSender } from './change-sender.ts'
 
-/** Not the default: a typo such as acme/prodution/web would create a tenant outside the protection of production. */
+/**
+ * Not the default: a typo such as acme/prodution/web would create a tenant outside the protection
+ * of production.
+ */
 export function parentsOption (): Option {
   return new Option('-p, --parents', 'Also create the missing tenants above it, in the same write')
 }
@@ -22,9 +25,14 @@ export async function createWithParents (url: string, creation: Change): Promise
   const call = await openCall(url)
   const changes = [creation]
   let tenant = creation.type === 'tenant-create' ? parentOf(creation.tenant) : creation.tenant
-  for (; await isMissing(call, tenant); tenant = parentOf(tenant)) changes.unshift({ type: 'tenant-create', tenant })
+  while (await isMissing(call, tenant)) {
+    changes.unshift({ type: 'tenant-create', tenant })
+    tenant = parentOf(tenant)
+  }
   if (changes.length === 1) return null
-  const written = await postChanges<Import>(changes, { url }).catch(explainMissingRings).catch(explainOldNode('--parents'))
+  const written = await new ChangeSender({ url }).post(changes, {})
+    .catch(explainMissingRings)
+    .catch(explainOldNode('--parents'))
   printCreations(changes)
   return written
 }

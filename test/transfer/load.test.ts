@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { test, type Test } from 'tap'
-import { apply } from '../../cli/transfer/apply.ts'
+import { planApply } from '../../cli/transfer/apply.ts'
+import { sendWrite } from '../../cli/writes/send-write.ts'
 import type { Item } from '../../cli/api/item.ts'
 import { run, runWithInput, start } from '../app/command.ts'
 import { matches } from '../support/matches.ts'
@@ -124,7 +125,8 @@ test('does not overwrite a key that another client changes in the meantime', asy
       yield { place: key, tenant: 'acme', collection: 'settings', value: { key, data: Buffer.from('"wanted"') } }
     }
   }
-  await t.rejects(apply(source, { url: node.url }), {
+  const options = { url: node.url }
+  await t.rejects(sendWrite(await planApply(source, options), options), {
     message: 'nothing was written.\nacme/settings/a: another client has changed this key. Run the command again to compare it again.',
   })
   const values = await Promise.all(['a', 'b', 'c'].map(async (key) => (await node.get(`${keysPath}/${key}`)).body.data))

@@ -7,15 +7,14 @@ import { BackupError } from '../../../formats/backup/members.ts'
 import { readBackup } from '../../../formats/backup/read.ts'
 import { restoreBackup } from '../../../storage/backup/restore.ts'
 import { warnOfOmittedInheritance } from '../../api/omitted-inheritance.ts'
-import { isSubmitted } from '../../api/post-write.ts'
 import { addEmergencyOption } from '../../options/emergency.ts'
-import { finishSubmission } from '../../writes/submission.ts'
-import { addApplyOptions, apply, type ApplyOptions } from '../../transfer/apply.ts'
+import { addApplyOptions, planApply, type ApplyOptions } from '../../transfer/apply.ts'
 import { useBackup } from '../../transfer/backup-source.ts'
 import { useInput } from '../../transfer/use-input.ts'
 import { completeBytes, readWithProgress } from '../../transfer/backup-input.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { addTakeOverOptions, prepareTakeOver, type TakeOverFlags } from './take-over.ts'
+import { sendWrite } from '../../writes/send-write.ts'
 
 interface Options extends ApplyOptions, TakeOverFlags {
   dataDir?: string
@@ -45,8 +44,7 @@ async function run (path: string, { dataDir, tenant, as, ...options }: Options, 
   if (tenant !== undefined && dataDir === undefined) {
     if (options.withoutTokens || options.withoutHooks) command.error('--without-tokens and --without-hooks require --data-dir')
     return useInput(path, (file, name) => useBackup(file, name, { tenant, as }, async (source) => {
-      const written = await apply(source, options)
-      if (isSubmitted(written)) await finishSubmission(written, options)
+      await sendWrite(await planApply(source, options), options)
     }))
   }
   if (tenant !== undefined || dataDir === undefined) command.error('set either --data-dir or --tenant')

@@ -22,17 +22,17 @@ import {
 } from './other-writers.ts'
 import type { Pending } from './pending.ts'
 import { isRemoval, type Plan } from '../../tree/plan.ts'
-import { prepare, prepareAgain, type Prepared, type PrepareOptions } from './prepare.ts'
+import { checkPrepared, prepare, prepareAgain, type Prepared, type PrepareOptions } from './prepare.ts'
 import { differs, linesOf, outcomeOf, report, textOf, type ReportOptions } from './report.ts'
 import { announce, record, sendPrepared } from './send-prepared.ts'
 import { OutdatedPlanError } from '../../tree/send-plan.ts'
-import type { ListedValue } from '../../writes/other-values.ts'
 import { NotAppliedError, waitForRollout } from '../../writes/wait-for-rollout.ts'
-import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { addWaitOptions, assertCanWait, type WaitOptions } from '../../writes/wait.ts'
 import { isSubmitted, type SubmitOptions } from '../../api/post-write.ts'
 import { printStaging } from '../../terminal/staging.ts'
-import { addSubmitOptions, finishSubmission, outputOf } from '../../writes/submission.ts'
-import { withRollout } from '../../api/with-rollout.ts'
+import { sendWrite } from '../../writes/send-write.ts'
+import { addSubmitOptions, outputOf } from '../../writes/write-options.ts'
+import type { Outcome, UnchangedValue, WriteMode, WritePlan } from '../../api/write-plan.ts'
 
 interface Options extends WaitOptions, SubmitOptions, PrepareOptions, ReportOptions {
   yes?: true
@@ -43,6 +43,8 @@ interface Options extends WaitOptions, SubmitOptions, PrepareOptions, ReportOpti
 interface Job {
   send: StreamCall
   options: Options
+  /** The id of the last plan that a person has confirmed. */
+  confirmedId: string | null
   /** True if the plan was printed for a confirmation. */
   isShown: boolean
   /** The ids of the rollouts because of which the node has refused the plan. */
@@ -113,27 +115,59 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
   }
   const send = await openStreamCall(options.url)
   const prepared = await prepare(send, path, tenant, options)
-  const { folder, plan, pending } = prepared
-  // The plan also has the warnings, but it can go to a file.
-  if (!stdout.isTTY) printFindings(plan.warnings)
+  printWarningsForPipe(prepared)
   if (options.check ?? options.dryRun) return await preview(send, prepared, options)
-  await assertCanWait(options, folder.top)
-  const removals = plan.changes.filter(isRemoval).length
-  const asks = removals > 0 && !options.yes && !options.propose && options.plan === undefined
-  if (asks) {
-    const checked = await check(send, prepared, options)
-    stderr.write(textOf(prepared) + linesOf(describePending(pending.filter(isRolling), plan)))
-    printStaging(checked)
-    await confirm(`Make ${count(plan.changes.length, 'change')} with ${count(removals, 'deletion')} in ${folder.top}?`, 'the deletions')
+  // `sendWrite` would check this only after the question and the abort of other rollouts.
+  await assertCanWait(options, prepared.folder.top)
+  const job: Job = { send, options, confirmedId: null, isShown: false, conflicts: new Set() }
+  let last = await clearAndConverge(job, prepared)
+  while (last === null) {
+    const next = await prepareAgain(send, prepared, options)
+    await checkPrepared(next, options)
+    printWarningsForPipe(next)
+    last = await clearAndConverge(job, next)
   }
+  assertComplete(last, options)
+}
+
+/** The plan also has the warnings, but it can go to a file. */
+function printWarningsForPipe ({ plan }: Prepared): void {
+  if (!stdout.isTTY) printFindings(plan.warnings)
+}
+
+/**
+ * Aborts the rollouts that contradict the folder, and writes its changes. Returns the last plan, or null if another job
+ * was faster, so that the folder needs a new plan.
+ */
+async function clearAndConverge (job: Job, prepared: Prepared): Promise<Prepared | null> {
+  const { send, options } = job
+  const { plan, pending } = prepared
+  await confirmDeletions(job, prepared)
   stderr.write(linesOf(describePending(pending.filter(({ state }) => state === 'open'), plan)))
   const opposed = await abortable(send, prepared, options)
   const isCurrent = await announce(send, prepared, opposed) && await abortContradicting(callOf(send), opposed)
-  if (!isCurrent) return await run(path, tenant, options)
-  const job = { send, options, isShown: asks, conflicts: new Set<number>() }
+  if (!isCurrent) return null
+  job.conflicts.clear()
   const remaining = pending.map((each): Pending => opposed.includes(each) ? { ...each, state: 'aborted' } : each)
-  const last = await converge(job, { ...prepared, pending: remaining })
-  if (last === null) return await run(path, tenant, options)
+  return await converge(job, { ...prepared, pending: remaining })
+}
+
+/** Asks once for each plan with deletions. */
+async function confirmDeletions (job: Job, prepared: Prepared): Promise<void> {
+  const { send, options } = job
+  const { folder, plan, pending } = prepared
+  const removals = plan.changes.filter(isRemoval).length
+  job.isShown = removals > 0 && !options.yes && !options.propose && options.plan === undefined
+  if (!job.isShown || job.confirmedId === plan.id) return
+  const checked = await check(send, prepared, options)
+  stderr.write(textOf(prepared) + linesOf(describePending(pending.filter(isRolling), plan)))
+  printStaging(checked)
+  await confirm(`Make ${count(plan.changes.length, 'change')} with ${count(removals, 'deletion')} in ${folder.top}?`, 'the deletions')
+  job.confirmedId = plan.id
+}
+
+/** @throws ExplainedError if the last plan has left out changes that the folder needs */
+function assertComplete (last: Prepared, options: Options): void {
   const { blocked, held } = last.plan
   if (last.checkout !== null && !options.allowOlder) assertInEffect(held, shortId(last.checkout.id))
   if (blocked.length === 0) return
@@ -182,7 +216,12 @@ async function preview (send: StreamCall, prepared: Prepared, options: Options):
 async function check (send: StreamCall, prepared: Prepared, options: Options): Promise<Import | null> {
   if (prepared.plan.changes.length === 0) return null
   try {
-    return await withRollout(options, (options) => sendPrepared(send, prepared, options, true)) as Import
+    let checked: Import | null = null
+    const preview = async (mode: WriteMode): Promise<void> => {
+      checked = await sendPrepared(send, prepared, { ...options, ...mode }, true) as Import
+    }
+    await sendWrite({ ...planWrite({ send, options, isShown: false }, prepared), preview }, { ...options, dryRun: true })
+    return checked
   } catch (error) {
     if (!isRejection(error, 'ROLLOUT_CONFLICT')) throw error
     printWarning(`the stages are not planned yet, because rollout ${error.problem.id} changes the same keys.`)
@@ -192,7 +231,7 @@ async function check (send: StreamCall, prepared: Prepared, options: Options): P
 
 /**
  * Plans again after each rollout or write of another client that was in the way. Returns the last plan, or null if the
- * command must start again.
+ * folder needs a new plan with all its checks.
  */
 async function converge (job: Job, prepared: Prepared): Promise<Prepared | null> {
   const setback = await attempt(job, prepared)
@@ -220,8 +259,7 @@ async function attempt (job: Job, prepared: Prepared): Promise<Setback | null> {
     : each.isWatched && each.agreed.size > 0 && options.wait !== undefined)
   if (same === undefined && first !== undefined) return await waitFor(first, options)
   try {
-    if (same === undefined) await withRollout(options, (options) => write({ ...job, options }, prepared))
-    else await join(job, prepared, same)
+    await sendWrite(same === undefined ? planWrite(job, prepared) : { write: () => join(job, prepared, same) }, options)
     return null
   } catch (error) {
     // Of two equal rollouts, the first one to finish aborts the other.
@@ -234,11 +272,11 @@ async function attempt (job: Job, prepared: Prepared): Promise<Setback | null> {
   }
 }
 
-async function join ({ send, options, isShown }: Job, prepared: Prepared, rollout: Pending): Promise<void> {
+async function join ({ send, isShown }: Job, prepared: Prepared, rollout: Pending): Promise<Outcome> {
   const { id, state, stages, unstaged } = rollout
   await record(send, prepared)
   stderr.write(`${isShown ? '' : textOf(prepared)}Rollout ${id} is ${state}, and has all these changes, so this command joins it.\n`)
-  await finishSubmission({ id, needsApproval: false, stages: stages!, unstaged: unstaged! }, options)
+  return { type: 'submitted', submitted: { id, needsApproval: false, stages: stages!, unstaged: unstaged! } }
 }
 
 async function waitFor ({ id, agreed }: Pending, { url }: Options): Promise<Setback> {
@@ -265,23 +303,27 @@ function unlessMade (agreed: Set<string>, error: Error, isOwn: boolean): Setback
   return Object.assign(({ plan }: Prepared) => isMissing(plan) ? error : null, { outcome: error })
 }
 
-async function write ({ send, options, isShown }: Job, prepared: Prepared): Promise<void> {
-  const { folder, plan: { changes } } = prepared
-  const written: Import | Submitted | null = changes.length === 0
-    ? await record(send, prepared)
-    : await sendPrepared(send, prepared, options, false)
-  if (isSubmitted(written)) {
-    if (!isShown) stderr.write(textOf(prepared))
-    return await finishSubmission(written, options)
+/** The same request makes a direct write and a submission. */
+function planWrite ({ send, options, isShown }: Pick<Job, 'send' | 'options' | 'isShown'>, prepared: Prepared): WritePlan {
+  async function write (mode: WriteMode): Promise<Outcome> {
+    const written: Import | Submitted | null = prepared.plan.changes.length === 0
+      ? await record(send, prepared)
+      : await sendPrepared(send, prepared, { ...options, ...mode }, false)
+    if (isSubmitted(written)) {
+      if (!isShown) stderr.write(textOf(prepared))
+      return { type: 'submitted', submitted: written }
+    }
+    const isBrief = isShown && !options.json && options.format === 'text'
+    const output = options.json ? stdout : outputOf(options)
+    output.write(isBrief ? `${outcomeOf(prepared, written, options)}\n` : report(prepared, written, options))
+    const listUnchanged = async (): Promise<UnchangedValue[]> => listCommon(prepared)
+    return { type: 'applied', write: { tenant: prepared.folder.top, ...written, listUnchanged } }
   }
-  const isBrief = isShown && !options.json && options.format === 'text'
-  const output = options.json ? stdout : outputOf({ ...options, rollout: undefined })
-  output.write(isBrief ? `${outcomeOf(prepared, written, options)}\n` : report(prepared, written, options))
-  await waitForConsumers(options, { tenant: folder.top, ...written, listUnchanged: async () => listCommon(prepared) })
+  return { write, submit: write }
 }
 
 /** Lists the values that the keys of the folder had before the write. */
-function listCommon ({ folder, current }: Prepared): Array<Pick<ListedValue, 'revision' | 'isTemporary'>> {
+function listCommon ({ folder, current }: Prepared): UnchangedValue[] {
   return [...current].flatMap(([tenant, collections]) => [...collections].flatMap(([collection, { values }]) => {
     const wanted = folder.tree.get(tenant)?.get(collection)?.values
     const common = [...values.values()].filter(({ key }) => wanted?.has(key))

@@ -1,7 +1,7 @@
 import { stderr } from 'node:process'
 import type { Command } from 'commander'
 import { escapeLine } from '../../../lib/escape-controls.ts'
-import { addApplyOptions, apply, type ApplyOptions } from '../../transfer/apply.ts'
+import { addApplyOptions, planApply, type ApplyOptions } from '../../transfer/apply.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { FaultList } from '../../transfer/fault-list.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
@@ -11,13 +11,13 @@ import { openCall } from '../../api/call.ts'
 import { warnIfTenant } from '../../api/place.ts'
 import type { Source, Value } from '../../api/item.ts'
 import { collectionArgument } from '../../options/arguments.ts'
-import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { addWaitOptions, assertCanWait, type WaitOptions } from '../../writes/wait.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { addSealOptions, sealSource, type SealOptions } from '../../sealing/seal-source.ts'
-import { isSubmitted } from '../../api/post-write.ts'
 import { printFindings } from '../../sealing/check-values.ts'
 import { checkOverrides } from '../../tree/check-overrides.ts'
-import { addSubmitOptions, finishSubmission } from '../../writes/submission.ts'
+import { sendWrite } from '../../writes/send-write.ts'
+import { addSubmitOptions } from '../../writes/write-options.ts'
 
 type Options = ApplyOptions & FileOptions & SealOptions & WaitOptions
 
@@ -47,15 +47,15 @@ async function run (path: string, target: Target, options: Options): Promise<voi
     if (ignored.length > 0) stderr.write(`changewell: ignored ${ignored.length} hidden files and other formats, such as ${escapeLine(ignored[0]!)}\n`)
     if (others.length > 0) stderr.write('changewell: to import the other formats and text files, add --all-files\n')
     await warnIfTenant(await openCall(options.url), target)
+    // `sendWrite` would check this only after the sealing and the comparison.
     await assertCanWait(options, target.tenant)
     const otherValues = new Map<string, number>()
     const sealed = await sealSource(source, target, options)
     const values: Value[] = []
     for await (const { value } of sealed()) if (value !== undefined) values.push(value)
     printFindings(await checkOverrides(options.url, target, values))
-    const written = await apply(sealed, { ...options, onKey: (key, revision) => otherValues.set(key, revision) })
-    if (isSubmitted(written)) await finishSubmission(written, options)
-    else await waitForConsumers(options, { ...target, ...written, otherValues })
+    const onKey = (key: string, revision: number): void => { otherValues.set(key, revision) }
+    await sendWrite(await planApply(sealed, { ...options, onKey, awaited: { ...target, otherValues } }), options)
   } catch (error) {
     throw explainPathFailure(error, (error as NodeJS.ErrnoException).path ?? path)
   }

@@ -1,10 +1,9 @@
 import type { Command } from 'commander'
-import { addApplyOptions, apply, type ApplyOptions } from '../../transfer/apply.ts'
+import { addApplyOptions, planApply, type ApplyOptions } from '../../transfer/apply.ts'
 import { useFileSource, type SourceOptions } from '../../transfer/file-source.ts'
 import { useInput } from '../../transfer/use-input.ts'
-import { isSubmitted } from '../../api/post-write.ts'
 import { addEmergencyOption } from '../../options/emergency.ts'
-import { finishSubmission } from '../../writes/submission.ts'
+import { sendWrite } from '../../writes/send-write.ts'
 
 export default function load (command: Command): void {
   addEmergencyOption(addApplyOptions(command))
@@ -27,7 +26,7 @@ Examples:
 
 async function run (path: string, options: ApplyOptions & SourceOptions & { force?: true }): Promise<void> {
   await useInput(path, (file, name) => useFileSource(file, name, options, async (source, isUnedited) => {
-    const written = await apply(source, { ...options, checksSchemas: !options.force, keepsOlderValues: isUnedited })
-    if (isSubmitted(written)) await finishSubmission(written, options)
+    const plan = await planApply(source, { ...options, checksSchemas: !options.force, keepsOlderValues: isUnedited })
+    await sendWrite(plan, options)
   }))
 }

@@ -58,11 +58,16 @@ export interface Prepared extends Source {
 export async function prepare (
   send: StreamCall, path: string, tenant: string, options: PrepareOptions
 ): Promise<Prepared> {
-  const explain = (error: NodeJS.ErrnoException): never => { throw explainPathFailure(error, error.path ?? path) }
   const prepared = await compare(send, tenant, options, async (top) => {
-    const folder = await readFolder(path, top, options).catch(explain)
+    const folder = await readFolder(path, top, options).catch(explainFailureIn(path))
     return { folder, checkout: options.git ? checkoutOf(folder, options) : null }
   })
+  await checkPrepared(prepared, options)
+  return prepared
+}
+
+/** Prints the warnings about a plan, and rejects a plan that must not be sent. */
+export async function checkPrepared (prepared: Prepared, options: PrepareOptions): Promise<void> {
   const { folder, plan } = prepared
   printReplaced(prepared)
   for (const name of options.overwrite ?? []) {
@@ -75,12 +80,17 @@ export async function prepare (
     throw new ExplainedError('the folder would now make other changes than in the preview, so nothing was written. ' +
       'The files, the data or the arguments have changed. Preview it again.')
   }
-  const doubt = options.force ? null : await placeDoubt(folder).catch(explain) ?? deletionDoubt(plan, folder)
+  const doubt = options.force
+    ? null
+    : await placeDoubt(folder).catch(explainFailureIn(folder.path)) ?? deletionDoubt(plan, folder)
   if (doubt !== null) throw new ExplainedError(`nothing was written, because ${doubt}. Check the folder and the tenant. To continue anyway, add --force.`)
   assertFitsOneWrite(plan.changes, folder)
   assertNoRefusedValues(plan.warnings)
   if (!options.check) assertNestable(plan, folder)
-  return prepared
+}
+
+function explainFailureIn (path: string): (error: NodeJS.ErrnoException) => never {
+  return (error) => { throw explainPathFailure(error, error.path ?? path) }
 }
 
 /** Compares the same files with the current data. */

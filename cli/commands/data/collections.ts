@@ -1,7 +1,7 @@
 import { stdout } from 'node:process'
 import { json as jsonOf } from 'node:stream/consumers'
 import type { Command } from 'commander'
-import type { Collection, Import, Key, KeyPage, Usage, WrittenKey } from '../../../presentation/responses.ts'
+import type { Collection, Key, KeyPage, Usage, WrittenKey } from '../../../presentation/responses.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { validateMessage } from '../../../model/names.ts'
 import { count } from '../../../lib/amounts.ts'
@@ -25,11 +25,13 @@ import { collectionPath, tenantPath } from '../../api/paths.ts'
 import type { Change } from '../../api/change.ts'
 import { isSubmission, type SubmitOptions } from '../../api/post-write.ts'
 import { printStaging } from '../../terminal/staging.ts'
-import { postChanges, submitChanges } from '../../writes/key-writes.ts'
 import { addEmergencyOption } from '../../options/emergency.ts'
 import { createWithParents, parentsOption } from '../../writes/create-with-parents.ts'
 import { submitDeletion } from '../../writes/staged-deletion.ts'
-import { addSubmitOptions } from '../../writes/submission.ts'
+import { sendWrite } from '../../writes/send-write.ts'
+import { addSubmitOptions } from '../../writes/write-options.ts'
+import type { Outcome, WriteMode } from '../../api/write-plan.ts'
+import { ChangeSender } from '../../writes/change-sender.ts'
 
 interface Options extends SubmitOptions {
   url: string
@@ -62,13 +64,12 @@ Examples:
     .option('-n, --dry-run', 'Only check that the cluster would accept the change')
     .action(async (target: Target, options: Options) => {
       await warnAboutValues(options.url, [sharingChange(true, target)], [target])
-      await (options.dryRun ? previewShare(target, options) : setSharing(true, target, options))
+      await setSharing(true, target, options)
     })
   addSubmitOptions(addNodeCommand(command, 'unshare', 'Stop sharing a collection. Prints the keys that the descendants lose.'))
     .addArgument(collectionArgument()).addOption(messageOption())
     .option('-n, --dry-run', 'Only print the tenants that would lose each key')
-    .action((target: Target, options: Options) => (
-      options.dryRun ? previewUnshare(target, options) : setSharing(false, target, options)))
+    .action((target: Target, options: Options) => setSharing(false, target, options))
   addSubmitOptions(addNodeCommand(command, 'delete', 'Delete a collection with all its keys'))
     .addArgument(collectionArgument())
     .option('--yes', 'Do not ask for confirmation')
@@ -90,36 +91,49 @@ function printTable (all: Collection[]): void {
   printRows(['COLLECTION', 'ID', 'SHARING'].slice(0, columns), rows.map((row) => row.slice(0, columns)))
 }
 
-async function create (target: Target, { url, json, parents }: Options & { parents?: true }): Promise<void> {
+async function create (target: Target, options: Options & { parents?: true }): Promise<void> {
+  const { url, json, parents } = options
   const { tenant, collection: name } = target
   await warnIfTenant(await openCall(url), target)
-  const written = parents ? await createWithParents(url, { type: 'collection-create', ...target }) : null
-  if (written === null) printRevision(await callOnce<Collection>(url, 'POST', `${tenantPath(tenant)}/collections`, { name }), json)
-  else printRevision(json ? await callOnce<Collection>(url, 'GET', collectionPath(target)) : written, json)
+  await sendWrite({
+    write: async () => {
+      const written = parents ? await createWithParents(url, { type: 'collection-create', ...target }) : null
+      if (written === null) printRevision(await callOnce<Collection>(url, 'POST', `${tenantPath(tenant)}/collections`, { name }), json)
+      else printRevision(json ? await callOnce<Collection>(url, 'GET', collectionPath(target)) : written, json)
+      return { type: 'done' }
+    },
+  }, options)
 }
 
 async function setSharing (shared: boolean, target: Target, options: Options): Promise<void> {
-  const { url, message, json } = options
-  const fault = message === undefined ? null : validateMessage(message)
+  const { url, message, dryRun } = options
+  // The node checks the message of a dry run, which is not in a header.
+  const fault = message === undefined || dryRun ? null : validateMessage(message)
   if (fault !== null) throw new ExplainedError(`--message ${fault}`, 2)
+  const losses = shared || dryRun ? [] : await readLosses(target, url)
+  await sendWrite({
+    preview: (mode) => shared ? previewShare(target, options, mode) : previewUnshare(target, options, mode),
+    write: () => writeSharing(shared, target, options),
+    submit: (mode) => new ChangeSender(options).submit([sharingChange(shared, target)], mode),
+  }, options)
+  for (const sentence of losses) printWarning(sentence)
+}
+
+async function writeSharing (shared: boolean, target: Target, { url, message, json }: Options): Promise<Outcome> {
   // Node.js sends headers as Latin-1, and the node reads their bytes as UTF-8.
   const headers = message === undefined ? {} : { 'changewell-message': Buffer.from(message).toString('latin1') }
   const send = await openStreamCall(url)
-  const losses = shared ? [] : await readLosses(target, url)
-  if (isSubmission(options)) await submitChanges([sharingChange(shared, target)], options)
-  else {
-    const { body } = await send(shared ? 'PUT' : 'DELETE', `${collectionPath(target)}/sharing`, headers).catch(explainOldNode('shared collections'))
-    printRevision(await jsonOf(body) as WrittenKey, json)
-  }
-  for (const sentence of losses) printWarning(sentence)
+  const { body } = await send(shared ? 'PUT' : 'DELETE', `${collectionPath(target)}/sharing`, headers).catch(explainOldNode('shared collections'))
+  printRevision(await jsonOf(body) as WrittenKey, json)
+  return { type: 'done' }
 }
 
 function sharingChange (shared: boolean, target: Target): Change {
   return { type: 'collection-update', ...target, shared }
 }
 
-async function previewShare (target: Target, options: Options): Promise<void> {
-  const checked = await postChanges<Import>([sharingChange(true, target)], options).catch(explainOldNode('dry runs'))
+async function previewShare (target: Target, options: Options, mode: WriteMode): Promise<void> {
+  const checked = await new ChangeSender(options).post([sharingChange(true, target)], mode).catch(explainOldNode('dry runs'))
   if (options.json) printJson(checked)
   else stdout.write('Nothing was written.\n')
   printStaging(checked)
@@ -134,11 +148,11 @@ async function readLosses (target: Target, url: string): Promise<string[]> {
   return keys.length === 0 ? [] : describeLostKeys(keys, page.next !== null || omitted > 0)
 }
 
-async function previewUnshare (target: Target, options: Options): Promise<void> {
+async function previewUnshare (target: Target, options: Options, mode: WriteMode): Promise<void> {
   const { url, json } = options
-  const checked = await postChanges<Import>([sharingChange(false, target)], options).catch((error: unknown) => {
+  const checked = await new ChangeSender(options).post([sharingChange(false, target)], mode).catch((error: unknown) => {
     // Nodes of earlier releases cannot check this change, but they can list the keys.
-    if (isSubmission(options) || isRejection(error, 'STAGES_REQUIRED', 'TENANT_FROZEN')) throw error
+    if (isSubmission(mode) || isRejection(error, 'STAGES_REQUIRED', 'TENANT_FROZEN')) throw error
     return nullIfRefused(error)
   })
   const keys: Array<Target & { key: string }> = []
@@ -150,19 +164,27 @@ async function previewUnshare (target: Target, options: Options): Promise<void> 
 }
 
 async function remove (target: Target, options: Options & { yes?: true }): Promise<void> {
-  const { url, json, yes } = options
-  const call = await openCall(url)
   const { tenant, collection } = target
   // A caller can have the right to delete without the right to read.
-  const send = inheriting(await openStreamCall(url))
+  const send = inheriting(await openStreamCall(options.url))
   const { shared, from } = await readJson<Partial<Collection>>(send, collectionPath(target))
     .catch((): Partial<Collection> => ({}))
   if (from !== undefined) throw new ExplainedError(`${tenant} only inherits the collection ${collection} from ${from}, and cannot delete it.`)
-  if (isSubmission(options)) return await submitDeletion(target, options)
+  await sendWrite({
+    write: () => deleteAtOnce(target, shared === true, options),
+    submit: (mode) => submitDeletion(target, options, mode),
+  }, options)
+}
+
+async function deleteAtOnce (target: Target, shared: boolean, options: Options & { yes?: true }): Promise<Outcome> {
+  const { url, json, yes } = options
+  const { tenant, collection } = target
+  const call = await openCall(url)
   if (!yes) {
     const { tenants } = (await call<Usage>('GET', `/usage?tenant=${encodeURIComponent(tenant)}&limit=1`)).body
     const keys = tenants[0]!.collections.find(({ name }) => name === collection)?.keys ?? 0
     await confirm(`Delete the ${shared ? 'shared ' : ''}collection ${tenant}/${collection} with ${count(keys, 'key')}?`, 'the deletion')
   }
   printRevision((await call<WrittenKey>('DELETE', `${collectionPath(target)}?recursive=true`)).body, json)
+  return { type: 'done' }
 }

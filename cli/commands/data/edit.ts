@@ -17,16 +17,15 @@ import { collectionArgument, messageOption, tagOption } from '../../options/argu
 import { openStreamCall, RejectedError } from '../../api/call.ts'
 import { forOption } from '../../options/duration.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
-import { isTemporary } from '../../terminal/expiry.ts'
-import { assertCanSubmitEdit, patchValue, putValue, type WriteOptions } from '../../writes/key-writes.ts'
 import { textToJson } from '../../files/value-input.ts'
 import { shellWord } from '../../../lib/shell-word.ts'
 import { assertNotSealed } from '../../sealing/assert-not-sealed.ts'
 import { warnAboutValues } from '../../sealing/check-values.ts'
 import { PendingChanges } from '../../api/pending-changes.ts'
-import { isSubmission } from '../../api/post-write.ts'
-import { addSubmitOptions } from '../../writes/submission.ts'
-import { withRollout } from '../../api/with-rollout.ts'
+import { sendWrite } from '../../writes/send-write.ts'
+import { addSubmitOptions, type WriteOptions } from '../../writes/write-options.ts'
+import { KeyWrite } from '../../writes/key-write.ts'
+import { assertCanSubmitEdit, keepsExpiry } from '../../writes/expiry-warnings.ts'
 
 /** A value in a temporary file. */
 interface Draft {
@@ -59,7 +58,7 @@ async function run (target: Target, key: string, options: WriteOptions): Promise
   const send = await openStreamCall(options.url)
   const stored = await readEffective(send, target, key)
   assertNotSealed(stored.data.bytes)
-  assertCanSubmitEdit(stored, options)
+  assertCanSubmitEdit(stored, options, options)
   // The user must know this before the work of editing, and also if the value stays unchanged.
   const pending = await PendingChanges.list(options.url, false)
   await pending.warn([{ ...target, key, inherits: inheritedFrom(stored) !== undefined }])
@@ -70,7 +69,7 @@ async function run (target: Target, key: string, options: WriteOptions): Promise
   try {
     await editAndSave(draft, async (data) => {
       await warnAboutValues(options.url, [{ type: 'put', ...target, key, data }])
-      await withRollout(options, (options) => save(target, key, stored, data, options))
+      await save(target, key, stored, data, options)
     })
   } catch (error) {
     const isUnchanged = await readFile(draft.path).then((content) => content.equals(draft.original), () => false)
@@ -85,14 +84,21 @@ async function run (target: Target, key: string, options: WriteOptions): Promise
 async function save (
   target: Target, key: string, stored: EffectiveValue, data: Buffer, options: WriteOptions
 ): Promise<void> {
-  assertCanSubmitEdit(stored, options)
+  const keyWrite = new KeyWrite(target, key, options)
+  const value = { data, ifRevision: stored.revision }
+  const replacement = `[{"op":"replace","path":"","value":${data.toString()}}]`
+  const outcome = await sendWrite({
+    // Only a patch keeps the TTL or the lease of a key.
+    write: () => keepsExpiry(stored, options)
+      ? keyWrite.patch('application/json-patch+json', replacement, stored.revision)
+      : keyWrite.put(value),
+    submit: async (mode) => {
+      assertCanSubmitEdit(stored, options, mode)
+      return await keyWrite.submit(value, mode)
+    },
+  }, options)
   const from = inheritedFrom(stored)
-  const conditional = { ...options, ifRevision: stored.revision }
-  // Only a patch keeps the TTL or the lease of a key.
-  const keepsExpiry = from === undefined && isTemporary(stored) && options.for === undefined
-  if (!keepsExpiry) await putValue(target, key, data, conditional)
-  else await patchValue(target, key, 'application/json-patch+json', `[{"op":"replace","path":"","value":${data.toString()}}]`, conditional)
-  const verb = isSubmission(options) ? 'will override' : 'now overrides'
+  const verb = outcome.type === 'applied' ? 'now overrides' : 'will override'
   if (from !== undefined) stderr.write(`changewell: ${target.tenant} ${verb} the whole value. Changes in ${from} no longer reach it.\n`)
 }
 

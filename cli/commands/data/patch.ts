@@ -9,13 +9,14 @@ import { collectionArgument, integerOption, messageOption, tagOption } from '../
 import { openStreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { forOption, ttlOption } from '../../options/duration.ts'
-import { assertCanSubmitEdit, dryRunOption, patchValue, putValue, type WriteOptions } from '../../writes/key-writes.ts'
 import { readJson } from '../../files/value-input.ts'
 import { assertNotSealed } from '../../sealing/assert-not-sealed.ts'
 import { warnAboutValues } from '../../sealing/check-values.ts'
-import { isSubmission } from '../../api/post-write.ts'
-import { addSubmitOptions } from '../../writes/submission.ts'
-import { withRollout } from '../../api/with-rollout.ts'
+import { sendWrite } from '../../writes/send-write.ts'
+import { addSubmitOptions, dryRunOption, type WriteOptions } from '../../writes/write-options.ts'
+import type { WriteMode } from '../../api/write-plan.ts'
+import { KeyWrite, type NewValue } from '../../writes/key-write.ts'
+import { assertCanSubmitEdit } from '../../writes/expiry-warnings.ts'
 
 /** The media type for the first character of a patch. */
 const types: Record<string, PatchType> = { '{': 'application/merge-patch+json', '[': 'application/json-patch+json' }
@@ -53,27 +54,32 @@ async function run (
   const text = (await readJson({ argument, file }, 'patch')).toString()
   const type = types[text[0]!]
   if (type === undefined) throw new ExplainedError('the patch must be an object or a list. To replace the whole value, run: changewell put', 2)
+  const send = await openStreamCall(url)
   // A patch would put its members beside the ciphertext, in plain text.
-  const current = await findEffective(await openStreamCall(url), target, key)
+  const current = await findEffective(send, target, key)
   if (current !== null) assertNotSealed(current.data.bytes)
   await warnAboutValues(url, [{ type: 'put', ...target, key, data: Buffer.from(text) }])
-  await withRollout(options, async (options) => {
-    await (options.dryRun ?? isSubmission(options) ? putPatched : patchValue)(target, key, type, text, options)
-  })
-}
 
-/** Only for dry runs, proposals and rollouts, which the route for patches does not offer. */
-async function putPatched (
-  target: Target, key: string, type: PatchType, text: string, options: WriteOptions
-): Promise<void> {
-  const stored = await readEffective(await openStreamCall(options.url), target, key)
-  assertCanSubmitEdit(stored, options)
-  // The condition must name the value that was patched.
-  if (!options.dryRun && (options.ifRevision ?? stored.revision) !== stored.revision) {
-    throw new ExplainedError(`the key ${key} is at revision ${stored.revision}, not ${options.ifRevision}. Nothing was written.`)
+  /** The route for patches has no dry runs, proposals and rollouts. These put the result of the patch instead. */
+  async function patched (mode: WriteMode): Promise<NewValue> {
+    // Without a value, the second read throws the refusal of the node.
+    const stored = current ?? await readEffective(send, target, key)
+    assertCanSubmitEdit(stored, options, mode)
+    const { ifRevision = stored.revision } = options
+    // The condition must name the value that was patched.
+    if (!mode.dryRun && ifRevision !== stored.revision) {
+      throw new ExplainedError(`the key ${key} is at revision ${stored.revision}, not ${ifRevision}. Nothing was written.`)
+    }
+    return { data: await applyPatch(type!, text, stored.data.bytes), ifRevision }
   }
-  const data = await applyPatch(type, text, stored.data.bytes)
-  await putValue(target, key, data, { ifRevision: stored.revision, ...options })
+
+  const keyWrite = new KeyWrite(target, key, options)
+  await sendWrite({
+    tenants: [target.tenant],
+    preview: async (mode) => await keyWrite.preview(await patched(mode), mode),
+    write: () => keyWrite.patch(type, text, options.ifRevision),
+    submit: async (mode) => await keyWrite.submit(await patched(mode), mode),
+  }, options)
 }
 
 /** The highest settings of a node. The node checks its own limits when it gets the result. */

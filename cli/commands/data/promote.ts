@@ -4,7 +4,7 @@ import type { Promotion, TenantPage } from '../../../presentation/responses.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { count, shortList } from '../../../lib/amounts.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
-import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { addWaitOptions, type WaitOptions } from '../../writes/wait.ts'
 import { listValues, type ListedPlace, type ListedValue } from '../../writes/other-values.ts'
 import { exclusionsOf, explainOldNode } from '../../api/old-node.ts'
 import { confirm } from '../../terminal/confirm.ts'
@@ -13,16 +13,19 @@ import { inheriting } from '../../api/inheritance.ts'
 import { nameOf } from '../../api/item.ts'
 import { findCurrentPlace, findTenant, meaningsOf, throwMissing, type Place } from '../../api/place.ts'
 import { PendingChanges } from '../../api/pending-changes.ts'
-import { describeReach, readReach, withReach } from '../../api/reach.ts'
+import { describeReach, readReach, withReach, type Reach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
 import { callOf, openStreamCall, RejectedError, type Call, type StreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { describeChange, earlierStateLine, parseWithChanges, undoHint } from '../../writes/listed-changes.ts'
 import { printSkippedChecks } from '../../terminal/print-skipped-checks.ts'
 import { shellWord } from '../../../lib/shell-word.ts'
-import { isSubmission, postWrite, type SubmitOptions } from '../../api/post-write.ts'
+import { postWrite, type SubmitOptions } from '../../api/post-write.ts'
 import { printStaging } from '../../terminal/staging.ts'
-import { addSubmitOptions, outputOf, submitPlan } from '../../writes/submission.ts'
+import { sendWrite } from '../../writes/send-write.ts'
+import { addSubmitOptions, outputOf } from '../../writes/write-options.ts'
+import type { AppliedWrite, Outcome, WriteMode, WritePlan } from '../../api/write-plan.ts'
+import { submitPreviewed } from '../../writes/submit-previewed.ts'
 
 interface Options extends WaitOptions, SubmitOptions {
   dryRun?: true
@@ -35,6 +38,27 @@ interface Options extends WaitOptions, SubmitOptions {
 
 /** `text` is the response as JSON. */
 type Result = Promotion<RawJson> & { text: string }
+
+interface Job {
+  send: StreamCall
+  /** The argument of the command. */
+  sourceName: string
+  source: Place
+  target: Place
+  /** Empty for all keys. */
+  keys: string[]
+  /** The line about the child tenants of the source, or an empty text. */
+  children: string
+  pending: PendingChanges
+  options: Options
+}
+
+interface Shown {
+  promotion: Result
+  /** Empty unless there was a dry run. */
+  reach: Reach
+  summary: string
+}
 
 /** The output names this many child tenants. */
 const namesMax = 10
@@ -68,63 +92,97 @@ Examples:
 }
 
 async function run (sourceName: string, targetName: string, keys: string[], options: Options): Promise<void> {
-  const { url, dryRun, message, json } = options
-  const send = await openStreamCall(url)
+  const send = await openStreamCall(options.url)
   const call = callOf(send)
   const collections = callOf(inheriting(send))
   const source = await findCurrentPlace(call, sourceName, { collections, isCollection: keys.length > 0 })
   if (source === null && keys.length === 0) throwMissing(sourceName)
   if (source === null) throw new ExplainedError(`there is no collection ${sourceName}. To promote keys, name their collection, such as acme/staging/config.`)
   const target = await findTarget(call, source, targetName)
-  const request = {
+  const children = await describeChildren(call, source, target)
+  const pending = await PendingChanges.list(options.url)
+  await sendWrite(planPromotion({ send, sourceName, source, target, keys, children, pending, options }), options)
+}
+
+function planPromotion (job: Job): WritePlan {
+  const { send, target, options } = job
+  const asks = !options.yes && !options.propose && options.plan === undefined
+
+  /** Shows a dry run, and asks for confirmation if it has changes. */
+  async function review (mode: WriteMode): Promise<Shown> {
+    const shown = await postAndShow(job, true, mode)
+    const { promotion, summary } = shown
+    if (promotion.changes.length === 0) return shown
+    if (options.json) stderr.write(summary)
+    printStaging(promotion)
+    if (asks) await confirm(`Make ${count(promotion.changes.length, 'change')} in ${target.tenant}?`, 'the promotion')
+    return shown
+  }
+
+  return {
+    tenants: [target.tenant],
+    preview: async (mode) => {
+      const shown = await postAndShow(job, true, mode)
+      printStaging(shown.promotion)
+      await report(job, shown, mode)
+    },
+    write: async (mode) => {
+      if (!asks) return await report(job, await postAndShow(job, false, mode), mode)
+      const shown = await review(mode)
+      const { changes, plan } = shown.promotion
+      if (changes.length === 0) return await report(job, shown, mode)
+      return await report(job, { ...shown, promotion: await post(send, { ...requestOf(job), plan }, mode) }, mode)
+    },
+    submit: async (mode) => {
+      const shown = await review(mode)
+      const { changes, plan } = shown.promotion
+      if (changes.length === 0) return await report(job, shown, mode)
+      return await submitPreviewed(send, '/promotions', { ...requestOf(job), plan }, mode)
+    },
+  }
+}
+
+function requestOf ({ source, target, keys, options }: Job): object {
+  return {
     from: source.tenant,
     to: target.tenant,
     collection: source.collection,
     keys: keys.length > 0 ? keys : undefined,
     delete: options.delete,
-    message,
+    message: options.message,
   }
-  await assertCanWait(options, target.tenant)
-  const children = await describeChildren(call, source, target)
-  const asks = !dryRun && !options.yes && !options.propose && options.plan === undefined
-  const hasPreview = dryRun ?? (asks || isSubmission(options))
-  const output = outputOf(options)
-  const pending = await PendingChanges.list(url)
-  let promotion = await post(send, { ...request, plan: options.plan, dryRun: hasPreview }, options)
-  const reach = await readReach(url, hasPreview ? promotion.changes : [])
-  const total = count(promotion.changes.length, 'change')
+}
+
+/** Sends the promotion or its dry run, and prints its changes and warnings. */
+async function postAndShow (job: Job, dryRun: boolean, mode: WriteMode): Promise<Shown> {
+  const { send, source, target, keys, children, pending, options } = job
+  const promotion = await post(send, { ...requestOf(job), plan: options.plan, dryRun }, mode)
+  const reach = await readReach(options.url, dryRun ? promotion.changes : [])
   const summary = promotion.changes.map(describeChange).join('') +
     describeReach(reach) + describeKept(promotion, target) + children
-  if (!json) output.write(summary)
+  if (!options.json) outputOf(mode).write(summary)
   const scopes = [source, target].flatMap(({ tenant }) => (
-    (request.keys ?? [undefined]).map((key) => ({ tenant, collection: source.collection, key }))))
-  await pending.warn(scopes, promotion.changes, options)
+    (keys.length > 0 ? keys : [undefined]).map((key) => ({ tenant, collection: source.collection, key }))))
+  await pending.warn(scopes, promotion.changes, mode)
   printSkippedChecks(promotion)
-  if (dryRun) printStaging(promotion)
-  else if (hasPreview && promotion.changes.length > 0) {
-    if (json) stderr.write(summary)
-    printStaging(promotion)
-    if (asks) await confirm(`Make ${total} in ${target.tenant}?`, 'the promotion')
-    const planned = { ...request, plan: promotion.plan }
-    if (isSubmission(options)) return await submitPlan('/promotions', planned, options)
-    promotion = await post(send, planned, options)
-  }
-  const { text, changes, plan, unchanged } = promotion
-  if (json) stdout.write(`${withReach(text, reach)}\n`)
-  else if (changes.length === 0) output.write(`Nothing to do: ${target.tenant} already has the ${promotion.excludedCount > 0 || promotion.sealedCount > 0 ? 'other' : 'own'} values of ${sourceName} (${count(unchanged, 'key')}).\n`)
-  else if (dryRun) stdout.write(`Nothing was written. To make exactly ${changes.length === 1 ? 'this change' : `these ${total}`}, replace --dry-run with: --plan ${plan}\n`)
+  return { promotion, reach, summary }
+}
+
+/** Prints the result of a promotion that is not submitted. */
+async function report (job: Job, { promotion, reach }: Shown, mode: WriteMode): Promise<Outcome> {
+  const { send, sourceName, source, target, keys, options } = job
+  const { text, changes, plan, unchanged, previous, revision } = promotion
+  const total = count(changes.length, 'change')
+  if (options.json) stdout.write(`${withReach(text, reach)}\n`)
+  else if (changes.length === 0) outputOf(mode).write(`Nothing to do: ${target.tenant} already has the ${promotion.excludedCount > 0 || promotion.sealedCount > 0 ? 'other' : 'own'} values of ${sourceName} (${count(unchanged, 'key')}).\n`)
+  else if (mode.dryRun) stdout.write(`Nothing was written. To make exactly ${changes.length === 1 ? 'this change' : `these ${total}`}, replace --dry-run with: --plan ${plan}\n`)
   else {
-    if (!stdout.isTTY) stdout.write(earlierStateLine(await revertCommand(call, target, promotion)))
-    stdout.write(`Promoted ${total} to ${target.tenant}. ${undoHint(promotion.revision)}\n`)
+    if (!stdout.isTTY) stdout.write(earlierStateLine(await revertCommand(callOf(send), target, promotion)))
+    stdout.write(`Promoted ${total} to ${target.tenant}. ${undoHint(revision)}\n`)
   }
-  const { previous, revision } = promotion
-  await waitForConsumers(options, {
-    tenant: target.tenant,
-    collection: source.collection,
-    previous,
-    revision,
-    ...unchanged > 0 && { listUnchanged: (place) => listPromoted(send, source, place, keys) },
-  })
+  const write: AppliedWrite = { tenant: target.tenant, collection: source.collection, previous, revision }
+  if (unchanged > 0) write.listUnchanged = (listed) => listPromoted(send, source, listed, keys)
+  return { type: 'applied', write }
 }
 
 /** Lists the values of the target whose keys a promotion covers. */

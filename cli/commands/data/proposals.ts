@@ -22,8 +22,10 @@ import { describeProposal, stateText, visibleLine, withTexts } from '../../write
 import { undoHint } from '../../writes/listed-changes.ts'
 import { readProposal } from '../../writes/read-proposal.ts'
 import { explainSubmission, type SubmitOptions } from '../../api/post-write.ts'
-import { finishSubmission, followRollout, stagesOption } from '../../writes/submission.ts'
-import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { addWaitOptions, type WaitOptions } from '../../writes/wait.ts'
+import { sendWrite } from '../../writes/send-write.ts'
+import { stagesOption } from '../../writes/write-options.ts'
+import type { Outcome } from '../../api/write-plan.ts'
 
 interface DecisionOptions extends NodeOptions {
   message?: string
@@ -82,10 +84,7 @@ Examples:
   add('renew', 'Propose the same values again, such as those of an outdated proposal, and print the new id. Refuses to take back a later change to another part of a value.')
     .addOption(messageOption())
     .addOption(stagesOption('Use other stages, such as 5%:10m,25%:30m, or none'))
-    .action(async (id: number, options: DecisionOptions & SubmitOptions) => {
-      const { url, message, stages } = options
-      await finishSubmission(await request<Submitted>(url, 'POST', `/proposals/${id}/renew`, { message, stages }), options)
-    })
+    .action(renew)
   add('erase', 'Remove a secret from a proposal or a rollout that has ended: erase its values, message and reasons. Its people and keys stay. Requires the role admin.')
     .option('--yes', 'Do not ask for confirmation')
     .action(erase)
@@ -120,9 +119,28 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
   if (proposal.state === 'outdated') stderr.write(`To propose the same values again, run: changewell proposals renew ${id}\n`)
 }
 
+async function renew (id: number, options: DecisionOptions & SubmitOptions): Promise<void> {
+  const { url, message, stages } = options
+  await sendWrite({
+    write: async () => {
+      const submitted = await request<Submitted>(url, 'POST', `/proposals/${id}/renew`, { message, stages })
+      return { type: 'submitted', submitted }
+    },
+  }, options)
+}
+
 async function approve (id: number, options: ApproveOptions): Promise<void> {
-  const { url, json, message } = options
-  const plan = await review(id, options)
+  const review = await readReview(options.url, id)
+  const { state, plan, tenants } = review.proposal
+  if (options.plan !== undefined && options.plan !== plan) {
+    throw new ExplainedError(`nothing was approved, because proposal ${id} has another plan. To review it, run: changewell proposals show ${id}`)
+  }
+  const write = (): Promise<Outcome> => sendApproval(id, plan, options)
+  // A proposal never becomes open again, so the node only explains its state.
+  await sendWrite(state === 'open' ? { tenants, confirm: () => confirmApproval(review, options), write } : { write }, options)
+}
+
+async function sendApproval (id: number, plan: string, { url, json, message }: ApproveOptions): Promise<Outcome> {
   const approved = await request<ProposalSummary>(url, 'POST', `/proposals/${id}/approve`, { plan, reason: message })
     .catch((error: Error) => { throw withRetryAdvice(error) })
   const { state, tenants, previous, revision } = approved
@@ -132,29 +150,21 @@ async function approve (id: number, options: ApproveOptions): Promise<void> {
       `To propose it again, run: changewell proposals renew ${id}`)
   }
   printState(approved, json)
-  if (state !== 'applied') return await followRollout(id, options)
+  if (state !== 'applied') return { type: 'approved', id }
   stderr.write(`${undoHint(revision!)}\n`)
-  await waitForConsumers(options, { tenant: tenants[0]!, tenants, previous: previous!, revision: revision! })
+  return { type: 'applied', write: { tenant: tenants[0]!, tenants, previous: previous!, revision: revision! } }
 }
 
-/** Shows a proposal, and asks for confirmation. Returns the plan that was shown. */
-async function review (id: number, options: ApproveOptions): Promise<string> {
-  const { proposal, effects } = await readReview(options.url, id)
-  const { state, plan, stages, tenants, changeCount } = proposal
-  if (options.plan !== undefined && options.plan !== plan) {
-    throw new ExplainedError(`nothing was approved, because proposal ${id} has another plan. To review it, run: changewell proposals show ${id}`)
-  }
-  // A proposal never becomes open again, so the node only explains its state.
-  if (state !== 'open') return plan
-  for (const tenant of tenants) await assertCanWait(options, tenant)
+/** Shows an open proposal, and asks for confirmation. */
+async function confirmApproval ({ proposal, effects }: Review, options: ApproveOptions): Promise<void> {
+  const { id, stages, changeCount } = proposal
   const output = options.json ? stderr : stdout
   output.write(`${describeProposal(proposal, effects)}\n`)
-  if (options.yes || options.plan !== undefined) return plan
+  if (options.yes || options.plan !== undefined) return
   if (!proposal.actions.includes('approve')) {
     throw new ExplainedError(`you cannot approve proposal ${id}. It needs a person other than its author, with the role approve.`)
   }
   await confirm(`${stages === undefined ? 'Apply' : 'Roll out'} ${count(changeCount, 'change')}?`, 'the approval')
-  return plan
 }
 
 async function erase (id: number, { url, json, yes }: NodeOptions & { yes?: true }): Promise<void> {

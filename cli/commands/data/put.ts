@@ -8,7 +8,6 @@ import type { Target } from '../../api/target.ts'
 import { collectionArgument, integerOption, messageOption, parseLeaseId, tagOption } from '../../options/arguments.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { forOption, ttlOption } from '../../options/duration.ts'
-import { dryRunOption, putValue, warnAboutTemporaryValue, type WriteOptions } from '../../writes/key-writes.ts'
 import { hintAtSimilarKey } from '../../writes/similar-key-hint.ts'
 import { readJson, readText } from '../../files/value-input.ts'
 import { recipientsOption, type RecipientOptions } from '../../sealing/recipients.ts'
@@ -19,9 +18,10 @@ import { findEffective, isTopLevel } from '../../api/inheritance.ts'
 import { isObject } from '../../tree/dropped-fields.ts'
 import { printFindings } from '../../sealing/check-values.ts'
 import { checkOverrides } from '../../tree/check-overrides.ts'
-import { isSubmission } from '../../api/post-write.ts'
-import { addSubmitOptions } from '../../writes/submission.ts'
-import { withRollout } from '../../api/with-rollout.ts'
+import { sendWrite } from '../../writes/send-write.ts'
+import { addSubmitOptions, dryRunOption, type WriteOptions } from '../../writes/write-options.ts'
+import type { WritePlan } from '../../api/write-plan.ts'
+import { KeyWrite } from '../../writes/key-write.ts'
 
 interface Options extends WriteOptions, RecipientOptions {
   file?: string
@@ -78,10 +78,24 @@ async function run (
     printFindings(await checkOverrides(options.url, target, [{ key, data }]))
   }
   await hintAtSimilarKey(target, key, options)
-  await withRollout(options, async (options) => {
-    if (options.dryRun ?? isSubmission(options)) await warnAboutTemporaryValue(target, key, options)
-    await putValue(target, key, data, options)
-  })
+  await sendWrite(planPut(target, key, data, options), options)
+}
+
+function planPut (target: Target, key: string, data: Buffer, options: Options): WritePlan {
+  const keyWrite = new KeyWrite(target, key, options)
+  const value = { data, ifRevision: options.ifRevision }
+  return {
+    tenants: [target.tenant],
+    preview: async (mode) => {
+      await keyWrite.warnIfMadePermanent()
+      await keyWrite.preview(value, mode)
+    },
+    write: () => keyWrite.put(value),
+    submit: async (mode) => {
+      await keyWrite.warnIfMadePermanent()
+      return await keyWrite.submit(value, mode)
+    },
+  }
 }
 
 /** One small request, so that other writes need no snapshot of the collection. */

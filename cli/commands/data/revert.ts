@@ -6,7 +6,7 @@ import type { RawJson } from '../../../model/json/raw-json.ts'
 import { isDecimal } from '../../../model/names.ts'
 import { count } from '../../../lib/amounts.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { addWaitOptions, type WaitOptions } from '../../writes/wait.ts'
 import { listValues, type ListedPlace, type ListedValue } from '../../writes/other-values.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
@@ -24,9 +24,12 @@ import { tenantPath } from '../../api/paths.ts'
 import {
   createsPlace, describeChange, earlierStateLine, parseWithChanges, printNotes, undoHint,
 } from '../../writes/listed-changes.ts'
-import { isSubmission, postWrite, type SubmitOptions } from '../../api/post-write.ts'
+import { postWrite, type SubmitOptions } from '../../api/post-write.ts'
 import { printStaging } from '../../terminal/staging.ts'
-import { addSubmitOptions, outputOf, submitPlan } from '../../writes/submission.ts'
+import { sendWrite } from '../../writes/send-write.ts'
+import { addSubmitOptions, outputOf } from '../../writes/write-options.ts'
+import type { Outcome, WriteMode } from '../../api/write-plan.ts'
+import { submitPreviewed } from '../../writes/submit-previewed.ts'
 
 interface Options extends WaitOptions, SubmitOptions {
   at: Moment
@@ -72,58 +75,73 @@ Examples:
 const attemptsMax = 5
 
 async function run (name: string, key: string | undefined, options: Options): Promise<void> {
-  const { url, at, children, dryRun, message, yes } = options
+  const { url, at, children, message, yes } = options
   const send = await openStreamCall(url)
   const call = callOf(send)
   const request = { ...'revision' in at ? { revision: Number(at.revision) } : at, key, message, ...!children && { descendants: false } }
   const meanings = meaningsOf(name).filter(({ collection }) => key === undefined || collection !== undefined)
   const pending = await PendingChanges.list(url)
-  async function post (fields: object): Promise<Result | null> {
-    const result = await revertPlace(send, meanings, { ...request, ...fields }, options)
-    if (result === null) return null
+
+  async function post (fields: object, mode: WriteMode): Promise<Result> {
+    const result = await revertPlace(send, meanings, { ...request, ...fields }, mode)
+    if (result === null) throw new ExplainedError(await explainMissing(call, send, name, meanings, at))
     const { place, answer } = result
     const hasChildren = children && place.collection === undefined
-    await pending.warn([{ ...place, key, hasChildren }], answer.changes, options)
+    await pending.warn([{ ...place, key, hasChildren }], answer.changes, mode)
     return result
   }
-  if (meanings[0] !== undefined) await assertCanWait(options, meanings[0].tenant)
-  const submits = isSubmission(options) && !dryRun
-  const asks = stdin.isTTY && stdout.isTTY && !yes && !dryRun && !submits
-  const result = asks ? await revertAfterQuestion(options, post) : await post({ dryRun: submits || dryRun })
-  if (result === null) throw new ExplainedError(await explainMissing(call, send, name, meanings, at))
-  if (submits && result.answer.changes.length > 0) return await submit(result, request, options)
-  await print(call, name, key, result, options)
-  const { place, answer: { previous, revision } } = result
+
   async function listUnchanged (reverted: ListedPlace): Promise<ListedValue[]> {
     // The revert can have deleted the collection.
     const values = await unlessMissing(listValues(send, reverted)) ?? []
     return values.filter((value) => (children || !value.isInChild) && (key === undefined || value.key === key))
   }
-  await waitForConsumers(options, { ...place, previous, revision, listUnchanged })
+
+  async function report (result: Result, mode: WriteMode): Promise<Outcome> {
+    await print(call, name, key, result, options, mode)
+    const { place, answer: { previous, revision } } = result
+    return { type: 'applied', write: { ...place, previous, revision, listUnchanged } }
+  }
+
+  await sendWrite({
+    tenants: meanings.slice(0, 1).map(({ tenant }) => tenant),
+    preview: async (mode) => await report(await post({ dryRun: true }, mode), mode),
+    write: async (mode) => {
+      const asks = stdin.isTTY && stdout.isTTY && !yes
+      return await report(await (asks ? revertAfterQuestion(post, options, mode) : post({}, mode)), mode)
+    },
+    submit: async (mode) => {
+      const preview = await post({ dryRun: true }, mode)
+      if (preview.answer.changes.length === 0) return await report(preview, mode)
+      return await submit(send, preview, request, options, mode)
+    },
+  }, options)
 }
 
 /** Shows the result of a dry run, and submits its changes as a proposal or a rollout. */
-async function submit ({ place, answer }: Result, request: object, options: Options): Promise<void> {
+async function submit (
+  send: StreamCall, { place, answer }: Result, request: object, options: Options, mode: WriteMode
+): Promise<Outcome> {
   const { changes, from, plan } = answer
-  printChanges(answer, await readReach(options.url, changes), options)
+  printChanges(answer, await readReach(options.url, changes), options, mode)
   const asks = stdin.isTTY && !options.yes && !options.propose && changes.some(isDeletion)
   printStaging(answer)
   if (asks) await confirm(`This deletes ${deletionsText(changes)}. Continue?`, 'the revert')
   const planned = { ...request, collection: place.collection, at: undefined, revision: from, plan }
-  await submitPlan(`${tenantPath(place.tenant)}/revert`, planned, options)
+  return await submitPreviewed(send, `${tenantPath(place.tenant)}/revert`, planned, mode)
 }
 
 async function print (
-  call: Call, name: string, key: string | undefined, result: Result, options: Options
+  call: Call, name: string, key: string | undefined, result: Result, options: Options, mode: WriteMode
 ): Promise<void> {
   const { url, dryRun, json } = options
   const { text, answer, isShown } = result
   const { changes, from, notes = [] } = answer
   const reach = await readReach(url, dryRun ? changes : [])
-  if (!json && !isShown) printChanges(answer, reach, options)
+  if (!json && !isShown) printChanges(answer, reach, options, mode)
   printStaging(answer)
   if (json) return void stdout.write(`${withReach(text.toString(), reach)}\n`)
-  const output = outputOf(options)
+  const output = outputOf(mode)
   const total = count(changes.length, 'change')
   if (changes.length === 0 && notes.length > 0) output.write(`Nothing was written, but the data may still differ from revision ${from}.\n`)
   else if (changes.length === 0) output.write(`Nothing to do: the data is the same as at revision ${from}.\n`)
@@ -136,9 +154,8 @@ async function print (
   }
 }
 
-function printChanges (answer: Result['answer'], reach: Reach, options: Options): void {
-  const { at } = options
-  outputOf(options).write(answer.changes.map(describeChange).join('') + describeReach(reach))
+function printChanges (answer: Result['answer'], reach: Reach, { at }: Options, mode: WriteMode): void {
+  outputOf(mode).write(answer.changes.map(describeChange).join('') + describeReach(reach))
   printNotes(answer)
   if (!('revision' in at) || Number(at.revision) === answer.from) return
   printWarning(`revision ${at.revision} is part of an atomic write that ends at revision ${answer.from}, so this whole write stays. ` +
@@ -159,20 +176,18 @@ async function revertPlace (
 
 /** Asks if the revert deletes data. Makes only the changes of the dry run. */
 async function revertAfterQuestion (
-  options: Options, post: (fields: object) => Promise<Result | null>
-): Promise<Result | null> {
+  post: (fields: object, mode: WriteMode) => Promise<Result>, options: Options, mode: WriteMode
+): Promise<Result> {
   for (let attempt = 1; ; attempt++) {
-    const preview = await post({ dryRun: true })
-    if (preview === null) return null
+    const preview = await post({ dryRun: true }, mode)
     const { changes, from, plan } = preview.answer
     const isShown = changes.some(isDeletion)
     if (isShown) {
-      printChanges(preview.answer, await readReach(options.url, changes), options)
+      printChanges(preview.answer, await readReach(options.url, changes), options, mode)
       await confirm(`This deletes ${deletionsText(changes)}. Continue?`, 'the revert')
     }
     try {
-      const result = await post({ at: undefined, revision: from, plan })
-      return result === null ? null : { ...result, isShown }
+      return { ...await post({ at: undefined, revision: from, plan }, mode), isShown }
     } catch (error) {
       const isOutdated = error instanceof RejectedError && error.code === 'PLAN_OUTDATED'
       if (!isOutdated || isShown || attempt === attemptsMax) throw error

@@ -2,18 +2,20 @@ import { stderr } from 'node:process'
 import type { Command } from 'commander'
 import type { WrittenChanges } from '../../../presentation/responses.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import { addWaitOptions, assertCanWait, waitForConsumers } from '../../writes/wait.ts'
+import { addWaitOptions } from '../../writes/wait.ts'
 import { ifLockOption, writeIfLocked } from '../../writes/if-lock.ts'
 import { printRevision } from '../../terminal/print-revision.ts'
 import { keyWords, type Target } from '../../api/target.ts'
 import { findSource } from '../../api/inheritance.ts'
 import { collectionArgument, messageOption, tagOption } from '../../options/arguments.ts'
-import { callOf, openStreamCall, RejectedError } from '../../api/call.ts'
+import { callOf, openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
-import { dryRunOption, previewChanges, submitChanges, type WriteOptions } from '../../writes/key-writes.ts'
 import { PendingChanges } from '../../api/pending-changes.ts'
-import { isSubmission } from '../../api/post-write.ts'
-import { addSubmitOptions } from '../../writes/submission.ts'
+import { sendWrite } from '../../writes/send-write.ts'
+import { addSubmitOptions, dryRunOption, type WriteOptions } from '../../writes/write-options.ts'
+import type { Outcome } from '../../api/write-plan.ts'
+import { ChangeSender } from '../../writes/change-sender.ts'
+import type { Change } from '../../api/change.ts'
 
 /** After the deletion, the command looks up the inherited values of this many keys. */
 const lookupsMax = 20
@@ -37,23 +39,22 @@ Examples:
 }
 
 async function run (target: Target, keys: string[], options: WriteOptions): Promise<void> {
-  const { url, tag, message, dryRun, json } = options
+  const { url, json } = options
   const send = await openStreamCall(url)
-  const changes = keys.map((key) => ({ type: 'delete' as const, ...target, key }))
-  await assertCanWait(options, target.tenant)
-  let written: Array<{ revision: number }>
-  try {
-    if (dryRun) return await previewChanges(changes, options)
-    if (isSubmission(options)) return await submitChanges(changes, options)
-    const pending = await PendingChanges.list(url, false)
-    if (options.ifLock) written = await writeIfLocked(send, changes, { tags: tag, message })
-    else {
-      const { body } = await callOf(send)<WrittenChanges>('POST', '/changes', { changes: changes.map((change) => ({ ...change, tags: tag, message })) })
-      written = body.changes!
-    }
-    printRevision(written.at(-1)!, json)
+  const sender = new ChangeSender(options)
+  const changes = keys.map((key): Change => ({ type: 'delete', ...target, key }))
+
+  async function write (): Promise<Outcome> {
+    const pending = await sender.listRollouts()
+    const written = await sendDeletions(send, changes, options)
+    const [first, last] = [written[0]!, written.at(-1)!]
+    printRevision(last, json)
     await pending.warn([], changes)
-  } catch (error) {
+    await printInherited(send, target, keys)
+    return { type: 'applied', write: { ...target, previous: first.revision - 1, revision: last.revision } }
+  }
+
+  async function explainMissing (error: unknown): Promise<never> {
     if (!(error instanceof RejectedError) || error.problem.status !== 404) throw error
     const key = error.problem.key ?? keys[0]!
     await (await PendingChanges.list(url, false)).warn([{ ...target, key }])
@@ -62,9 +63,27 @@ async function run (target: Target, keys: string[], options: WriteOptions): Prom
     throw new ExplainedError(`${target.tenant} inherits the key ${key} from ${from}, and cannot delete it. Nothing was deleted. ` +
       `To delete it for all tenants that inherit it, run: changewell rm ${keyWords({ ...target, tenant: from }, key)}`)
   }
+
+  await sendWrite({
+    tenants: [target.tenant],
+    preview: (mode) => sender.preview(changes, mode).catch(explainMissing),
+    write: () => write().catch(explainMissing),
+    submit: (mode) => sender.submit(changes, mode).catch(explainMissing),
+  }, options)
+}
+
+async function sendDeletions (
+  send: StreamCall, changes: Change[], { ifLock, tag, message }: WriteOptions
+): Promise<Array<{ revision: number }>> {
+  const notes = { tags: tag, message }
+  if (ifLock) return await writeIfLocked(send, changes, notes)
+  const request = { changes: changes.map((change) => ({ ...change, ...notes })) }
+  return (await callOf(send)<WrittenChanges>('POST', '/changes', request)).body.changes!
+}
+
+async function printInherited (send: StreamCall, target: Target, keys: string[]): Promise<void> {
   for (const key of keys.slice(0, lookupsMax)) {
     const from = await findSource(send, target, key)
     if (from !== undefined) stderr.write(`changewell: ${target.tenant} inherits the key ${key} from ${from} again.\n`)
   }
-  await waitForConsumers(options, { ...target, previous: written[0]!.revision - 1, revision: written.at(-1)!.revision })
 }

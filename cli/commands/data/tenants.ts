@@ -11,11 +11,13 @@ import { callOnce, openCall, openStreamCall } from '../../api/call.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { explainMissingRings } from '../../api/old-node.ts'
 import { tenantPath } from '../../api/paths.ts'
-import { isSubmission, type SubmitOptions } from '../../api/post-write.ts'
+import type { SubmitOptions } from '../../api/post-write.ts'
 import { addEmergencyOption } from '../../options/emergency.ts'
 import { createWithParents, parentsOption } from '../../writes/create-with-parents.ts'
 import { submitDeletion } from '../../writes/staged-deletion.ts'
-import { addSubmitOptions } from '../../writes/submission.ts'
+import { sendWrite } from '../../writes/send-write.ts'
+import { addSubmitOptions } from '../../writes/write-options.ts'
+import type { Outcome } from '../../api/write-plan.ts'
 
 export default function tenants (command: Command): void {
   command
@@ -39,9 +41,7 @@ Examples:
     .action(create)
   addEmergencyOption(addNodeCommand(command, 'rename', 'Rename a tenant. Its child tenants are renamed too.'))
     .argument('<name>', 'Current name').argument('<new-name>', 'New name with the same parent, such as acme/website')
-    .action(async (name: string, newName: string, { url, json }: NodeOptions) => {
-      printRevision(await callOnce<Tenant>(url, 'PUT', tenantPath(name), { name: newName }), json)
-    })
+    .action(rename)
   addSubmitOptions(addNodeCommand(command, 'delete', 'Delete a tenant with all its child tenants, collections and keys'))
     .argument('<name>', 'Name of the tenant')
     .option('--yes', 'Do not ask for confirmation')
@@ -59,14 +59,33 @@ async function list (parent: string | undefined, { url, json }: NodeOptions): Pr
 
 async function create (name: string, options: NodeOptions & { ring?: true, parents?: true }): Promise<void> {
   const { url, json, ring, parents } = options
-  const written = parents ? await createWithParents(url, { type: 'tenant-create', tenant: name, ring }) : null
-  if (written !== null) return printRevision(json ? await callOnce<Tenant>(url, 'GET', tenantPath(name)) : written, json)
-  printRevision(await callOnce<Tenant>(url, 'POST', '/tenants', { name, ring }).catch(explainMissingRings), json)
+  await sendWrite({
+    write: async () => {
+      const written = parents ? await createWithParents(url, { type: 'tenant-create', tenant: name, ring }) : null
+      if (written === null) printRevision(await callOnce<Tenant>(url, 'POST', '/tenants', { name, ring }).catch(explainMissingRings), json)
+      else printRevision(json ? await callOnce<Tenant>(url, 'GET', tenantPath(name)) : written, json)
+      return { type: 'done' }
+    },
+  }, options)
+}
+
+async function rename (name: string, newName: string, options: NodeOptions): Promise<void> {
+  await sendWrite({
+    write: async () => {
+      printRevision(await callOnce<Tenant>(options.url, 'PUT', tenantPath(name), { name: newName }), options.json)
+      return { type: 'done' }
+    },
+  }, options)
 }
 
 async function remove (name: string, options: NodeOptions & SubmitOptions & { yes?: true }): Promise<void> {
-  if (isSubmission(options)) return await submitDeletion({ tenant: name }, options)
-  const { url, json, yes } = options
+  await sendWrite({
+    write: () => deleteAtOnce(name, options),
+    submit: (mode) => submitDeletion({ tenant: name }, options, mode),
+  }, options)
+}
+
+async function deleteAtOnce (name: string, { url, json, yes }: NodeOptions & { yes?: true }): Promise<Outcome> {
   const call = await openCall(url)
   if (!yes) {
     const { total, tenants } = (await call<Usage>('GET', `/usage?tenant=${encodeURIComponent(name)}`)).body
@@ -74,4 +93,5 @@ async function remove (name: string, options: NodeOptions & SubmitOptions & { ye
     await confirm(`Delete the tenant ${name} with ${content}?`, 'the deletion')
   }
   printRevision((await call<WrittenKey>('DELETE', `${tenantPath(name)}?recursive=true`)).body, json)
+  return { type: 'done' }
 }

@@ -6,18 +6,21 @@ import { count } from '../../../lib/amounts.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { explainUndo, warningsOf } from '../../writes/undo-write.ts'
-import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { addWaitOptions, assertCanWait, type WaitOptions } from '../../writes/wait.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { printLongWarning, printWarning } from '../../terminal/print-warning.ts'
 import { PendingChanges } from '../../api/pending-changes.ts'
-import { describeReach, readReach, withReach } from '../../api/reach.ts'
+import { describeReach, readReach, withReach, type Reach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
 import { openStreamCall, type StreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { describeUndoChange, parseWithChanges, undoHint } from '../../writes/listed-changes.ts'
-import { isSubmission, postWrite, type SubmitOptions } from '../../api/post-write.ts'
+import { postWrite, type SubmitOptions } from '../../api/post-write.ts'
 import { printStaging } from '../../terminal/staging.ts'
-import { addSubmitOptions, outputOf, submitPlan } from '../../writes/submission.ts'
+import { sendWrite } from '../../writes/send-write.ts'
+import { addSubmitOptions, outputOf } from '../../writes/write-options.ts'
+import type { Outcome, WriteMode } from '../../api/write-plan.ts'
+import { submitPreviewed } from '../../writes/submit-previewed.ts'
 
 interface Options extends WaitOptions, SubmitOptions {
   tenant?: string
@@ -29,6 +32,19 @@ interface Options extends WaitOptions, SubmitOptions {
 
 /** `text` is the response as JSON. */
 type Result = Undo<RawJson> & { text: string }
+
+interface Job {
+  send: StreamCall
+  path: string
+  pending: PendingChanges
+  options: Options
+}
+
+interface Shown {
+  result: Result
+  /** Empty without `--dry-run` and without a question. */
+  reach: Reach
+}
 
 export default function undo (command: Command): void {
   addSubmitOptions(addWaitOptions(addNodeOptions(command)))
@@ -59,37 +75,70 @@ function parseRevision (text: string): number {
 }
 
 async function run (revision: number, options: Options): Promise<void> {
-  const { url, tenant, dryRun = false, yes, message, json, wait } = options
+  const { url, tenant, message, wait } = options
   const send = await openStreamCall(url)
   const path = `/changes/${revision}/undo`
-  const output = outputOf(options)
-  const asks = stdin.isTTY && output.isTTY && !yes && !dryRun && !options.propose
-  const hasPreview = dryRun || asks || wait !== undefined || isSubmission(options)
-  const pending = await PendingChanges.list(url)
-  let result = await post(send, path, { tenant, message, dryRun: hasPreview }, options)
-  const reach = await readReach(url, dryRun || asks ? result.changes : [])
-  const print = (to: NodeJS.WriteStream): void => {
-    to.write(result.changes.map(describeUndoChange).join('') + describeReach(reach))
+  const job = { send, path, options, pending: await PendingChanges.list(url) }
+  await sendWrite({
+    preview: async (mode) => report(await postAndShow(job, true, mode), options, mode),
+    write: async (mode) => {
+      const needsReview = asks(options, mode) || wait !== undefined
+      if (!needsReview) return report(await postAndShow(job, false, mode), options, mode)
+      const { result, reach } = await review(job, mode)
+      if (result.changes.length === 0) return report({ result, reach }, options, mode)
+      const undone = await post(send, path, { tenant, message, plan: result.plan }, mode)
+      return report({ result: undone, reach }, options, mode)
+    },
+    submit: async (mode) => {
+      const { result, reach } = await review(job, mode)
+      if (result.changes.length === 0) return report({ result, reach }, options, mode)
+      return await submitPreviewed(send, path, { tenant, message, plan: result.plan }, mode)
+    },
+  }, options)
+}
+
+function asks ({ yes }: Options, mode: WriteMode): boolean {
+  return stdin.isTTY && outputOf(mode).isTTY && !yes && !mode.dryRun && !mode.propose
+}
+
+/** Shows a dry run, and asks for confirmation if it has changes. */
+async function review (job: Job, mode: WriteMode): Promise<Shown> {
+  const shown = await postAndShow(job, true, mode)
+  const { result } = shown
+  if (result.changes.length === 0) return shown
+  // The plan cannot name these tenants, because only the dry run finds them.
+  for (const tenant of result.undone.tenants) await assertCanWait(job.options, tenant)
+  if (asks(job.options, mode)) await confirm(questionOf(result), 'the undo')
+  return shown
+}
+
+/** Sends the undo or its dry run, and prints its changes and warnings. */
+async function postAndShow ({ send, path, pending, options }: Job, dryRun: boolean, mode: WriteMode): Promise<Shown> {
+  const { url, tenant, message, json } = options
+  const isAsking = asks(options, mode)
+  const showsEffects = mode.dryRun ?? isAsking
+  const result = await post(send, path, { tenant, message, dryRun }, mode)
+  const { changes, undone } = result
+  const reach = await readReach(url, showsEffects ? changes : [])
+  if (isAsking || !json) {
+    const output = json ? stderr : outputOf(mode)
+    output.write(changes.map(describeUndoChange).join('') + describeReach(reach))
     for (const warning of warningsOf(result)) printLongWarning(warning)
-    if (!asks && result.changes.some(({ type }) => type === 'tenant-delete')) printWarning(sizeOf(result))
+    if (!isAsking && changes.some(({ type }) => type === 'tenant-delete')) printWarning(sizeOf(result))
   }
-  if (asks || !json) print(json ? stderr : output)
   // Without changes, the response names only the tenants of the write.
-  const scopes = result.changes.length > 0 ? [] : result.undone.tenants.map((tenant) => ({ tenant }))
-  await pending.warn(scopes, result.changes, options)
-  if (dryRun || asks) printStaging(result)
-  if (hasPreview && !dryRun && result.changes.length > 0) {
-    for (const changed of result.undone.tenants) await assertCanWait(options, changed)
-    if (asks) await confirm(questionOf(result), 'the undo')
-    const planned = { tenant, message, plan: result.plan }
-    if (isSubmission(options)) return await submitPlan(path, planned, options)
-    result = await post(send, path, planned, options)
-  }
-  if (json) stdout.write(`${withReach(result.text, reach)}\n`)
-  else output.write(`${describeResult(result, options)}\n`)
-  const { tenants } = result.undone
-  const written = { tenant: tenants[0]!, tenants, previous: result.previous, revision: result.revision }
-  await waitForConsumers(options, written)
+  const scopes = changes.length > 0 ? [] : undone.tenants.map((tenant) => ({ tenant }))
+  await pending.warn(scopes, changes, mode)
+  if (showsEffects) printStaging(result)
+  return { result, reach }
+}
+
+/** Prints the result of an undo that is not submitted. */
+function report ({ result, reach }: Shown, options: Options, mode: WriteMode): Outcome {
+  if (options.json) stdout.write(`${withReach(result.text, reach)}\n`)
+  else outputOf(mode).write(`${describeResult(result, options)}\n`)
+  const { previous, revision, undone: { tenants } } = result
+  return { type: 'applied', write: { tenant: tenants[0]!, tenants, previous, revision } }
 }
 
 async function post (send: StreamCall, path: string, request: object, options: SubmitOptions): Promise<Result> {

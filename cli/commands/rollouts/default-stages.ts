@@ -12,7 +12,7 @@ import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { shellWord } from '../../../lib/shell-word.ts'
-import { parseStagesArgument } from '../../writes/submission.ts'
+import { parseStagesArgument } from '../../writes/write-options.ts'
 import { assertKnowsPercentages } from '../../api/old-node.ts'
 
 /** Adds the subcommand `rollouts defaults`. */

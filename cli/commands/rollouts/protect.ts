@@ -10,7 +10,7 @@ import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { printProtections, protectionText } from '../../terminal/protection-text.ts'
-import { stagesOption } from '../../writes/submission.ts'
+import { stagesOption } from '../../writes/write-options.ts'
 
 interface Options extends NodeOptions {
   stages?: StageRequest[]

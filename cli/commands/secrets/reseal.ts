@@ -20,10 +20,11 @@ import { printStaging } from '../../terminal/staging.ts'
 import { NotAtomicError, writeAtomically } from '../../transfer/atomic-write.ts'
 import { FaultList } from '../../transfer/fault-list.ts'
 import { undoHint } from '../../writes/listed-changes.ts'
-import { addWaitOptions, assertCanWait, waitForConsumers, type WaitOptions } from '../../writes/wait.ts'
+import { addWaitOptions, type WaitOptions } from '../../writes/wait.ts'
 import { isSubmitted, type SubmitOptions } from '../../api/post-write.ts'
-import { addSubmitOptions, finishSubmission, outputOf } from '../../writes/submission.ts'
-import { withRollout } from '../../api/with-rollout.ts'
+import { sendWrite } from '../../writes/send-write.ts'
+import { addSubmitOptions, outputOf } from '../../writes/write-options.ts'
+import type { Outcome, WriteMode } from '../../api/write-plan.ts'
 
 interface Options extends RecipientOptions, SubmitOptions, WaitOptions {
   unseal: string[]
@@ -58,13 +59,19 @@ async function run (name: string, options: Options): Promise<void> {
   const keys = await Promise.all(options.unseal.map(readPrivateKey))
   const send = await openStreamCall(options.url)
   const place = await findPlace(callOf(send), name)
-  await assertCanWait(options, place.tenant)
   const plan = await planChanges(readPlace(send, place), keys, options)
-  if (plan.changes.length > 0) await warnAboutValues(options.url, plan.changes, [place])
-  await withRollout(options, (options) => write(place, plan, options))
+  const { changes, temporary } = plan
+  if (changes.length > 0) await warnAboutValues(options.url, changes, [place])
+  const step = (mode: WriteMode): Promise<Outcome> => write(place, plan, { ...options, ...mode })
+  await sendWrite({ tenants: [place.tenant], preview: step, write: step, submit: step }, options)
+  if (temporary.length === 0) return
+  throw new ExplainedError(`these keys keep other recipients, because they expire or have a lease: ${temporary.join(', ')}. ` +
+    'Run the command again when their values have ended.')
 }
 
-async function write (place: PlaceName, { changes, unchanged, temporary }: Plan, options: Options): Promise<void> {
+async function write (
+  place: PlaceName, { changes, unchanged }: Plan, options: WriteMode & Pick<Options, 'url' | 'message'>
+): Promise<Outcome> {
   const written = await writeAtomically(options.url, changes, options).catch((error: unknown) => {
     if (!(error instanceof NotAtomicError)) throw error
     throw new ExplainedError('nothing was written, because the changes exceed one write. Name a child tenant or a collection.')
@@ -73,15 +80,12 @@ async function write (place: PlaceName, { changes, unchanged, temporary }: Plan,
   for (const { tenant, collection, key, data } of changes) {
     output.write(`~ ${inLine(nameOf(tenant, collection, key))}: ${shownValue(data!.toString())}\n`)
   }
-  if (!isSubmitted(written)) printStaging(written)
-  if (isSubmitted(written)) await finishSubmission(written, options)
-  else if (written === null) output.write(`Nothing was written. ${count(unchanged, 'sealed value')} had the current recipients.\n`)
+  if (isSubmitted(written)) return { type: 'submitted', submitted: written }
+  printStaging(written)
+  if (written === null) output.write(`Nothing was written. ${count(unchanged, 'sealed value')} had the current recipients.\n`)
   else if (options.dryRun) output.write('Nothing was written.\n')
   else output.write(`Sealed ${count(changes.length, 'value')} again. ${undoHint(written.revision)}\n`)
-  if (!options.dryRun && !isSubmitted(written)) await waitForConsumers(options, { ...place, ...written })
-  if (temporary.length === 0) return
-  throw new ExplainedError(`these keys keep other recipients, because they expire or have a lease: ${temporary.join(', ')}. ` +
-    'Run the command again when their values have ended.')
+  return { type: 'applied', write: { ...place, ...written } }
 }
 
 /** @throws ExplainedError with all values that cannot be opened */
