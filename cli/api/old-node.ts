@@ -1,8 +1,12 @@
 /*
  * Recognizes the nodes of earlier releases: how they refuse a newer request, and which fields their responses lack.
  * Also has the messages about them. The caller decides whether to fail or to continue in another way.
+ *
+ * Two larger replacements have files of their own in `cli/writes`: `ask-verdict.ts` judges the consumers for 0.2.0 and
+ * 0.3.0, and `revert-write.ts` takes a write back on 0.2.0.
  */
 import { ExplainedError } from '../../lib/explained-error.ts'
+import type { Consumer } from '../../model/consumer.ts'
 import type { RawJson } from '../../model/json/raw-json.ts'
 import type { Promotion, TenantHistory } from '../../presentation/responses.ts'
 import { isRejection, RejectedError, type Call } from './call.ts'
@@ -182,4 +186,16 @@ type Exclusions = Pick<Promotion, 'excluded' | 'excludedCount' | 'sealed' | 'sea
 export function exclusionsOf (promotion: Partial<Exclusions>): Exclusions {
   const { excluded = [], excludedCount = 0, sealed = [], sealedCount = 0 } = promotion
   return { excluded, excludedCount, sealed, sealedCount }
+}
+
+/** Returns true if a consumer rejects a revision up to `until`. Release 0.2.0 also lists later rejections. */
+export function rejectsUpTo ({ state, lag, rejected }: Consumer, until: number): boolean {
+  return state === 'rejected' && (lag > 0 || rejected!.revision <= until)
+}
+
+/** Returns true if a conflict names the state before the undone write. Release 0.3.0 omits `previous`. */
+export function hasPrevious<Conflict extends { previous?: number }> (
+  conflict: Conflict
+): conflict is Conflict & { previous: number } {
+  return conflict.previous !== undefined
 }

@@ -17,7 +17,7 @@ export interface PlaceName {
   /** Name of the tenant. */
   tenant: string
   /** Undefined for a tenant. */
-  collection?: string
+  collection?: string | undefined
 }
 
 export interface Place extends PlaceName {

@@ -15,7 +15,10 @@ export type LineChange = ListedChange & {
   beforeUnknown?: true
 }
 
-/** Describes a change in one line without secrets, styles and control characters, such as `~ acme/env/A: 4 → 8`. */
+/**
+ * Describes a change in one line without secrets, styles and control characters, such as
+ * `~ acme/env/A: 4 → 8`.
+ */
 export function changeLine (change: LineChange): string {
   return exactChangeLine(shownInPlan(change))
 }
@@ -24,32 +27,44 @@ export function changeLine (change: LineChange): string {
 export function exactChangeLine (change: LineChange): string {
   const { type, from, rollout, lease } = change
   const isOverride = rollout !== undefined && lease !== undefined
-  const line = withNote(describe(change), isOverride ? 'staged' : expiryNote(change, type === 'delete'))
+  const note = isOverride ? 'staged' : expiryNote(change, type === 'delete')
+  const line = withNote(describe(change), note)
   return escapeLine(withNote(line, from && `inherited from ${from}`))
 }
 
 /** Returns a note such as `inherits 100 again from acme` for the deletion of an override. */
-export function inheritanceNote ({ before, inherited, inheritedFrom }: LineChange): string | undefined {
+export function inheritanceNote (change: LineChange): string | undefined {
+  const { before, inherited, inheritedFrom } = change
   if (inherited === undefined) return undefined
   const [json] = hideUnsealed(inherited.bytes.toString(), before?.bytes.toString())
   return `inherits ${startOf(json)} again from ${inheritedFrom}`
 }
 
 function describe (change: LineChange): string {
-  const { type, tenant, collection, key, before, data, inherited, inheritedFrom } = change
+  const { type, tenant, collection, key, data } = change
   const name = nameOf(tenant, collection, key)
   if (type.endsWith('-create')) return `+ ${name}/`
   if (type.endsWith('-delete')) return `- ${name}/`
-  if (type === 'tenant-rename' || type === 'collection-update') return describeChange(change).trimEnd()
-  if (type === 'delete') {
-    if (before === undefined) return `- ${name}`
-    if (inherited === undefined) return `- ${name}: was ${shown(before)}`
-    return `- ${name}: ${difference(before, inherited)} (inherits again from ${inheritedFrom})`
-  }
-  if (key === undefined) return `+ ${name}/ (event)${data === undefined ? '' : `: ${shown(data)}`}`
+  const changesSettings = type === 'tenant-rename' || type === 'collection-update'
+  if (changesSettings) return describeChange(change).trimEnd()
+  if (type === 'delete') return describeDeletion(name, change)
+  if (key !== undefined) return describePut(name, change)
+  return data === undefined ? `+ ${name}/ (event)` : `+ ${name}/ (event): ${shown(data)}`
+}
+
+function describeDeletion (name: string, { before, inherited, inheritedFrom }: LineChange): string {
+  if (before === undefined) return `- ${name}`
+  if (inherited === undefined) return `- ${name}: was ${shown(before)}`
+  return `- ${name}: ${difference(before, inherited)} (inherits again from ${inheritedFrom})`
+}
+
+function describePut (name: string, change: LineChange): string {
+  const { before, data, inherited, inheritedFrom, beforeUnknown } = change
   if (before !== undefined) return `~ ${name}: ${difference(before, data!)}`
-  if (inherited !== undefined) return `+ ${name}: ${difference(inherited, data!)} (overrides ${inheritedFrom})`
-  return change.beforeUnknown ? `~ ${name}: unknown → ${shown(data!)}` : `+ ${name}: ${shown(data!)}`
+  if (inherited !== undefined) {
+    return `+ ${name}: ${difference(inherited, data!)} (overrides ${inheritedFrom})`
+  }
+  return beforeUnknown ? `~ ${name}: unknown → ${shown(data!)}` : `+ ${name}: ${shown(data!)}`
 }
 
 function difference (before: RawJson, after: RawJson): string {

@@ -7,23 +7,13 @@ import type { Verdict } from '../../model/verdict/types.ts'
 import { Watch } from '../../model/verdict/watch.ts'
 import { callOf, type StreamCall } from '../api/call.ts'
 import { VerdictSource } from './ask-verdict.ts'
-import {
-  findReplaced, OtherValues, type KeyRevisions, type ListedPlace, type ListedValue,
-} from './other-values.ts'
+import { findReplaced, OtherValues } from './other-values.ts'
 import type { Write } from './undo-write.ts'
 import { failureOf, listOf, progressOf } from './verdict-text.ts'
 import { WrittenTenants } from './written-tenants.ts'
+import type { AppliedWrite } from '../api/write-plan.ts'
 
-export interface Written extends Write {
-  /** Replaces `tenant` for a write to several tenants. */
-  tenants?: string[]
-  /** Keys of the collection that the consumers must also have. See `OtherValues`. */
-  otherValues?: KeyRevisions
-  /** Like `otherValues`, but for several collections. Later writes may replace these values. */
-  listUnchanged?: (
-    place: ListedPlace
-  ) => Promise<Array<Pick<ListedValue, 'revision' | 'isTemporary'>>>
-}
+export type Written = AppliedWrite & Write
 
 export interface Demands {
   waitSeconds: number

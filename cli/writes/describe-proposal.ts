@@ -1,6 +1,8 @@
-/* The text that a person reads before an approval. Unlike other previews, it never shortens a value. */
+/* The text that a person reads before an approval. Unlike other previews, it shortens no value. */
 import { count, shortList } from '../../lib/amounts.ts'
-import type { ProposalDetails, ProposalEffects, ProposalSummary } from '../../presentation/responses.ts'
+import type {
+  ProposalDetails, ProposalEffects, ProposalSummary,
+} from '../../presentation/responses.ts'
 import { authorText } from '../../presentation/author-text.ts'
 import { commitText, withCommitLink } from '../../presentation/commit-text.ts'
 import { effectiveLines, reviewWarnings } from '../../presentation/review.ts'
@@ -24,31 +26,33 @@ type Row = [name: string, text: string | undefined]
 
 /** @param effects absent unless the proposal is open */
 export function describeProposal (proposal: Proposal, effects?: ProposalEffects): string {
-  const forecast = effects?.forecast && proposal.stages && forecastLines(effects.forecast, proposal.stages)
   const texts = withTexts(proposal)
   const effective = effectiveLines(texts, effects).flatMap(({ heading, lines }): Row[] => (
     [['effective', heading], ...lines.map((line): Row => ['', `  ${line}`])]))
   const warnings = reviewWarnings(texts, effects).map((warning): Row => ['warning', warning])
-  return [
-    tableOf(factsOf(proposal)),
-    describeChanges(proposal),
-    ...[effective, warnings].filter((rows) => rows.length > 0).map(tableOf),
-    effects === undefined
-      ? tableOf(proposal.events.map((event) => [timeText(event.timestamp), eventText(event)]))
-      : tableOf(effectsOf(effects)),
-    ...forecast === undefined ? [] : [`${forecast.join('\n')}\n`],
-  ].join('\n')
+
+  const sections = [tableOf(factsOf(proposal)), describeChanges(proposal)]
+  if (effective.length > 0) sections.push(tableOf(effective))
+  if (warnings.length > 0) sections.push(tableOf(warnings))
+  sections.push(tableOf(effects === undefined ? eventsOf(proposal) : effectsOf(effects)))
+  if (effects?.forecast && proposal.stages) {
+    sections.push(`${forecastLines(effects.forecast, proposal.stages).join('\n')}\n`)
+  }
+  return sections.join('\n')
 }
 
 /** While a proposal is open, its reviewer must also see the values that look like secrets. */
 export function describeChanges ({ changes, state, erasedAt }: Proposal): string {
   if (erasedAt !== undefined) return changes.map(headOf).join('')
-  return withinWholeWrite(changes).map((change) => describeChange(state === 'open' ? change : shownInPlan(change))).join('')
+  const shown = (change: Change): Change => state === 'open' ? change : shownInPlan(change)
+  return withinWholeWrite(changes).map(shown).map(describeChange).join('')
 }
 
 export function withTexts ({ changes, ...proposal }: Proposal): ProposalDetails<string> {
-  const textOf = (value: unknown): unknown => value instanceof RawJson ? value.bytes.toString() : value
-  const texts = changes.map((change) => Object.entries(change).map(([name, value]) => [name, textOf(value)]))
+  const textOf = (value: unknown): unknown => (
+    value instanceof RawJson ? value.bytes.toString() : value)
+  const texts = changes.map((change) => (
+    Object.entries(change).map(([name, value]) => [name, textOf(value)])))
   return { ...proposal, changes: texts.map((entries) => Object.fromEntries(entries)) }
 }
 
@@ -63,34 +67,41 @@ export function stateText ({ state, reason, revision, erasedAt }: ProposalSummar
 }
 
 function tableOf (rows: Row[]): string {
-  return table(rows.flatMap(([name, text]) => text === undefined ? [] : [[name, visibleLine(text)]]))
+  const filled = rows.filter(([, text]) => text !== undefined)
+  return table(filled.map(([name, text]) => [name, visibleLine(text!)]))
 }
 
 function factsOf (proposal: Proposal): Row[] {
-  const { id, blocked, author, approver, message, createdAt, expiresAt, changes, tenants, plan } = proposal
+  const { changes, tenants, expiresAt, erasedAt, erasedBy } = proposal
   const source = changes.find(({ promotedFrom }) => promotedFrom !== undefined)?.promotedFrom
+  const size = `${changes.length} in ${tenants.join(', ')}`
   return [
-    ['proposal', String(id)],
+    ['proposal', String(proposal.id)],
     ['state', stateText(proposal)],
-    ['blocked', blocked],
-    ['erased', proposal.erasedAt && `${timeText(proposal.erasedAt)} by ${proposal.erasedBy ?? 'an anonymous caller'}`],
-    ['author', authorText(author, proposal)],
-    ['approver', approver],
+    ['blocked', proposal.blocked],
+    ['erased', erasedAt && `${timeText(erasedAt)} by ${erasedBy ?? 'an anonymous caller'}`],
+    ['author', authorText(proposal.author, proposal)],
+    ['approver', proposal.approver],
     ['commit', withCommitLink(commitText(proposal), proposal)?.replace('commit ', '')],
-    ['message', message],
-    ['created', timeText(createdAt)],
+    ['message', proposal.message],
+    ['created', timeText(proposal.createdAt)],
     ['expires', expiresAt && timeText(expiresAt)],
-    ['changes', withNote(`${changes.length} in ${tenants.join(', ')}`, source && describePromotion(source))],
+    ['changes', withNote(size, source && describePromotion(source))],
     ['stages', stagingText(proposal) ?? 'none'],
-    ['plan', plan],
+    ['plan', proposal.plan],
   ]
+}
+
+function eventsOf ({ events }: Proposal): Row[] {
+  return events.map((event) => [timeText(event.timestamp), eventText(event)])
 }
 
 function headOf (change: Change): string {
   const { type, tenant, collection, key, before } = change
-  const place = `${nameOf(tenant, collection, key)}${key === undefined ? '/' : ''}`
-  const name = visibleLine(withNote(place, notesOf(change).join('; ') || undefined))
-  return describeDifference({ name, type: type.endsWith('delete') ? 'removed' : before === undefined ? 'added' : 'changed' })
+  const fullName = `${nameOf(tenant, collection, key)}${key === undefined ? '/' : ''}`
+  const name = visibleLine(withNote(fullName, notesOf(change).join('; ') || undefined))
+  if (type.endsWith('delete')) return describeDifference({ name, type: 'removed' })
+  return describeDifference({ name, type: before === undefined ? 'added' : 'changed' })
 }
 
 function describeChange (change: Change): string {
@@ -99,37 +110,58 @@ function describeChange (change: Change): string {
   const [old, current] = type.endsWith('delete') ? [before, inherited] : [before ?? inherited, data]
   if (old !== undefined && current !== undefined) return head + describeWholeValues(old, current)
   const only = old ?? current
-  return only === undefined ? head : `${head}    ${visibleLine(shownValue(only.bytes.toString()))}\n`
+  if (only === undefined) return head
+  return `${head}    ${visibleLine(shownValue(only.bytes.toString()))}\n`
 }
 
 function notesOf (change: Change): string[] {
-  const { type, data, inheritedFrom, ring, tags = [], staged } = change
-  const { pattern } = (type === 'collection-update' ? JSON.parse(data!.bytes.toString()) : {}) as { pattern?: string }
-  return [
-    type === 'collection-update' && (pattern === undefined ? 'sharing' : `schema for ${pattern}`),
-    inheritedFrom !== undefined && `${type === 'delete' ? 'inherits again from' : 'overrides'} ${inheritedFrom}`,
-    ring === true && 'ring',
-    change.ttlSeconds !== undefined && `${expiryNote(change, false)}${change.keepPrevious ? '' : ', then deleted'}`,
-    tags.length > 0 && `tags: ${tags.join(', ')}`,
-    staged === false && 'not staged',
-  ].filter((note) => typeof note === 'string')
+  const { type, data, inheritedFrom, ring, ttlSeconds, keepPrevious, tags = [], staged } = change
+  const notes: string[] = []
+  if (type === 'collection-update') {
+    const { pattern } = JSON.parse(data!.bytes.toString()) as { pattern?: string }
+    notes.push(pattern === undefined ? 'sharing' : `schema for ${pattern}`)
+  }
+  if (inheritedFrom !== undefined) {
+    notes.push(`${type === 'delete' ? 'inherits again from' : 'overrides'} ${inheritedFrom}`)
+  }
+  if (ring === true) notes.push('ring')
+  if (ttlSeconds !== undefined) {
+    notes.push(`${expiryNote(change, false)}${keepPrevious ? '' : ', then deleted'}`)
+  }
+  if (tags.length > 0) notes.push(`tags: ${tags.join(', ')}`)
+  if (staged === false) notes.push('not staged')
+  return notes
 }
 
 function effectsOf (effects: ProposalEffects): Row[] {
-  const { checks, reaches, reachesCount, overriddenBy, overriddenByCount, consumers, consumersCount, gaps } = effects
-  const tenants = (names: string[], total: number): string => `${count(total, 'tenant')}: ${shortList(names, total)}`
-  // A forecast has the programs, so only the consumers with problems remain of interest.
-  const listed = effects.forecast === undefined ? consumers : consumers.filter(({ state }) => state !== 'current')
-  const omitted = listed.length === 0 ? 0 : consumersCount - listed.length
+  const { checks, reachesCount, overriddenByCount, truncated, gaps } = effects
+  const reached = tenantsText(effects.reaches, reachesCount)
+  const overriding = tenantsText(effects.overriddenBy, overriddenByCount)
+  const tooLarge = 'The proposal is too large to find all tenants and consumers.'
   return [
     ...checks.map((check): Row => [check.type, checkText(check)]),
-    ['reaches', reachesCount === 0 ? 'no other tenant' : tenants(reaches, reachesCount)],
-    ['overridden', overriddenByCount === 0 ? undefined : `in ${tenants(overriddenBy, overriddenByCount)}`],
-    ['consumers', consumersCount === 0 ? 'none' : String(consumersCount)],
-    ...listed.map(({ name, instance, tenant, state }): Row => ['', `${name} ${instance} in ${tenant}: ${state}`]),
-    ['', omitted === 0 ? undefined : `and ${omitted} more`],
-    ['incomplete', effects.truncated ? 'The proposal is too large to find all tenants and consumers.' : undefined],
+    ['reaches', reachesCount === 0 ? 'no other tenant' : reached],
+    ['overridden', overriddenByCount === 0 ? undefined : `in ${overriding}`],
+    ...consumersOf(effects),
+    ['incomplete', truncated ? tooLarge : undefined],
     ...gaps.map((gap): Row => ['incomplete', gap]),
+  ]
+}
+
+function tenantsText (names: string[], total: number): string {
+  return `${count(total, 'tenant')}: ${shortList(names, total)}`
+}
+
+function consumersOf ({ consumers, consumersCount, forecast }: ProposalEffects): Row[] {
+  // A forecast has the programs, so only the consumers with problems remain of interest.
+  const listed = consumers.filter(({ state }) => forecast === undefined || state !== 'current')
+  const omitted = listed.length === 0 ? 0 : consumersCount - listed.length
+  const lines = listed.map(({ name, instance, tenant, state }) => (
+    `${name} ${instance} in ${tenant}: ${state}`))
+  return [
+    ['consumers', consumersCount === 0 ? 'none' : String(consumersCount)],
+    ...lines.map((line): Row => ['', line]),
+    ['', omitted === 0 ? undefined : `and ${omitted} more`],
   ]
 }
 

@@ -25,32 +25,49 @@ export function describeChange (change: ListedChange): string {
   return describe(shownInPlan(change))
 }
 
-/** Describes a change of the history, where people look for earlier values. Hides no value that only looks secret. */
+/**
+ * Describes a change of the history, where people look for earlier values. Hides no value that
+ * only looks secret.
+ */
 export function describePastChange (change: ListedChange): string {
   return describe(change, { comparesLines: true })
 }
 
 function describe (change: ListedChange, layout?: Layout): string {
-  const { type, tenant, collection, key, before, data, inheritedFrom, inherited } = change
+  const { type, tenant, collection, key, before, data, inheritedFrom } = change
   const name = withNote(nameOf(tenant, collection, key), expiryNote(change, type === 'delete'))
   if (type.endsWith('-create')) return describeDifference({ name: `${name}/`, type: 'added' })
   if (type.endsWith('-delete')) return describeDifference({ name: `${name}/`, type: 'removed' })
   if (change.name !== undefined) return `~ ${name}/ → ${change.name}/\n`
-  if (type === 'tenant-rename') return `~ ${(JSON.parse(data!.bytes.toString()) as { previous: string }).previous}/ → ${name}/\n`
+  if (type === 'tenant-rename') return `~ ${previousNameIn(data!)}/ → ${name}/\n`
   if (type === 'collection-update') return `~ ${inLine(`${name}/: ${describeUpdate(data!)}`)}\n`
-  if (inheritedFrom !== undefined) {
-    const isDeleted = type === 'delete'
-    const head = `${name} (${isDeleted ? 'inherits again from' : 'overrides'} ${inheritedFrom})`
-    const [old, after] = isDeleted ? [before, inherited] : [inherited, data]
-    return describeDifference({ name: head, type: isDeleted ? 'removed' : 'added' }) +
-      (after === undefined ? '' : describeValues(old!, after, layout))
-  }
+  if (inheritedFrom !== undefined) return describeOverride(name, change, layout)
   if (type === 'delete') return describeDifference({ name, type: 'removed' })
-  if (before === undefined) return describeDifference({ name: key === undefined ? `${name}/ (event)` : name, type: 'added', after: data })
-  return describeDifference({ name, type: 'changed', before, after: data }, layout)
+  if (before !== undefined) {
+    return describeDifference({ name, type: 'changed', before, after: data }, layout)
+  }
+  const added = key === undefined ? `${name}/ (event)` : name
+  return describeDifference({ name: added, type: 'added', after: data })
 }
 
-/** Puts an inherited value that applies again on lines of its own, because programs read the name of the key. */
+function previousNameIn (data: RawJson): string {
+  return (JSON.parse(data.bytes.toString()) as { previous: string }).previous
+}
+
+/** Describes the creation or the deletion of a value that hides an inherited one. */
+function describeOverride (name: string, change: ListedChange, layout?: Layout): string {
+  const { type, before, data, inheritedFrom, inherited } = change
+  const isDeleted = type === 'delete'
+  const noted = `${name} (${isDeleted ? 'inherits again from' : 'overrides'} ${inheritedFrom})`
+  const head = describeDifference({ name: noted, type: isDeleted ? 'removed' : 'added' })
+  const [old, after] = isDeleted ? [before, inherited] : [inherited, data]
+  return after === undefined ? head : head + describeValues(old!, after, layout)
+}
+
+/**
+ * Puts an inherited value that applies again on lines of its own, because programs read the name
+ * of the key.
+ */
 export function describeUndoChange (planned: ListedChange): string {
   if (planned.type !== 'delete') return describeChange(planned)
   const { inheritedFrom, ...change } = shownInPlan(planned)
@@ -76,8 +93,8 @@ export function undoHint (revision: number): string {
 }
 
 /**
- * Returns a line for programs that search the output for the command that release 0.2.0 printed. It precedes
- * `undoHint`, because other programs read the last revision, or the text after "run:".
+ * Returns a line for programs that search the output for the command that release 0.2.0 printed.
+ * It precedes `undoHint`, because other programs read the last revision, or the text after "run:".
  */
 export function earlierStateLine (words: string[]): string {
   return `The earlier state returns with: changewell ${words.map(shellWord).join(' ')}\n`

@@ -8,32 +8,51 @@ import { oldNodeTexts } from '../api/old-node.ts'
 /** Thrown if no revert takes back exactly the write. */
 export class NoExactRevertError extends ExplainedError {}
 
+interface RevertedWrite {
+  tenant: string
+  previous: number
+  revision: number
+}
+
 /**
- * Takes back a write on a node of release 0.2, which has no undo. This works for keys without a lease in one
+ * Takes back a write on a node that has no undo. This works for keys without a lease in one
  * collection that existed before the write, if no later write is in the way.
  *
  * @returns the revision of the revert
  */
 export async function revertWrite (
-  call: Call, { tenant, previous, revision }: { tenant: string, previous: number, revision: number }, message: string
+  call: Call, write: RevertedWrite, message: string
 ): Promise<number> {
-  const changes = await readChanges(call, { tenant, descendants: true }, previous, revision)
-  const [first] = changes
-  const isPlain = first !== undefined && changes.every((change) => (
-    change.tenant === first.tenant && change.collection === first.collection && change.key !== undefined))
-  const unsupported = new NoExactRevertError(oldNodeTexts.undo)
-  if (!isPlain) throw unsupported
+  const { previous, revision } = write
+  const filter = { tenant: write.tenant, descendants: true }
+  const changes = await readChanges(call, filter, previous, revision)
+  if (!areKeysOfOneCollection(changes)) throw new NoExactRevertError(oldNodeTexts.undo)
+
+  const first = changes[0]!
+  const tenant = first.tenant!
   const keys = new Set(changes.map(({ key }) => key))
   const scope = { collection: first.collection!, ...keys.size === 1 && { key: first.key! } }
-  const revert = async (fields: object): Promise<Revert> => (
-    await call<Revert>('POST', `${tenantPath(first.tenant!)}/revert`, { revision: previous, ...scope, ...fields })).body
+  async function revert (fields: object): Promise<Revert> {
+    const request = { revision: previous, ...scope, ...fields }
+    return (await call<Revert>('POST', `${tenantPath(tenant)}/revert`, request)).body
+  }
+
   const preview = await revert({ dryRun: true })
   // The plan guards against changes after this check.
-  const [later] = await readChanges(call, { tenant: first.tenant!, ...scope }, revision, preview.revision)
-  if (later !== undefined) throw new NoExactRevertError(`a revert would also undo the later revision ${later.revision}.`)
-  // `from` differs if `previous` is inside the write. Changes are missing if keys have a lease.
-  if (preview.from !== previous || preview.changes.length !== keys.size) throw unsupported
+  const [later] = await readChanges(call, { tenant, ...scope }, revision, preview.revision)
+  if (later !== undefined) {
+    throw new NoExactRevertError(`a revert would also undo the later revision ${later.revision}.`)
+  }
+  const startsInsideWrite = preview.from !== previous
+  const omitsLeasedKeys = preview.changes.length !== keys.size
+  if (startsInsideWrite || omitsLeasedKeys) throw new NoExactRevertError(oldNodeTexts.undo)
   return (await revert({ plan: preview.plan, message })).revision
+}
+
+function areKeysOfOneCollection (changes: Change[]): boolean {
+  const [first] = changes
+  return first !== undefined && changes.every(({ tenant, collection, key }) => (
+    tenant === first.tenant && collection === first.collection && key !== undefined))
 }
 
 /** Returns the changes after one revision, up to another. */
@@ -42,7 +61,8 @@ export async function readChanges (
 ): Promise<Change[]> {
   const found: Change[] = []
   for (let since = after; since < until;) {
-    const { changes, lastRevision } = (await call<ChangePage>('GET', `/changes?${stringify({ ...filter, since })}`)).body
+    const query = stringify({ ...filter, since })
+    const { changes, lastRevision } = (await call<ChangePage>('GET', `/changes?${query}`)).body
     found.push(...changes.filter((change) => change.revision <= until))
     since = lastRevision
   }

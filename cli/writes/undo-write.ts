@@ -11,7 +11,7 @@ import { count } from '../../lib/amounts.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
 import { RejectedError, type Call } from '../api/call.ts'
 import { nameOf } from '../api/item.ts'
-import { explainMissingUndo, lacksRoute } from '../api/old-node.ts'
+import { explainMissingUndo, hasPrevious, lacksRoute } from '../api/old-node.ts'
 import { listViolations } from '../failures/violations.ts'
 import { shellWord } from '../../lib/shell-word.ts'
 import { NoExactRevertError, revertWrite } from './revert-write.ts'
@@ -28,6 +28,8 @@ export interface Write {
   revision: number
 }
 
+type Conflict = Partial<Problems['UNDO_CONFLICT']>
+
 /** Takes back a write that its consumers did not confirm. Returns sentences with the result. */
 export async function undoWrite (call: Call, write: Write): Promise<string> {
   const message = `Undo revision ${write.revision}, which a consumer did not apply`
@@ -39,15 +41,19 @@ export async function undoWrite (call: Call, write: Write): Promise<string> {
   } catch (error) {
     if (!(error instanceof ExplainedError)) throw error
     const isRefused = error instanceof RejectedError && !isUncertain(error.cause)
-    if (isRefused || error instanceof NoExactRevertError) return `The write was not undone: ${error.message}${commandsAfter(error)}`
-    return `The write may remain, because the undo has no result: ${error.message}\nTo make sure, run: changewell undo ${write.revision}`
+    if (isRefused || error instanceof NoExactRevertError) {
+      return `The write was not undone: ${error.message}${commandsAfter(error)}`
+    }
+    return `The write may remain, because the undo has no result: ${error.message}\n` +
+      `To make sure, run: changewell undo ${write.revision}`
   }
 }
 
 async function undoInNode (call: Call, { revision }: Write, message: string): Promise<string> {
   const { body: undo } = await call<Undo>('POST', `/changes/${revision}/undo`, { message })
   const result = undo.changes.length === 0
-    ? 'Nothing was undone, because an undo would change nothing. The same values may have existed before the write.'
+    ? 'Nothing was undone, because an undo would change nothing. ' +
+      'The same values may have existed before the write.'
     : `The write was undone at revision ${undo.revision}.`
   return [...warningsOf(undo), result].join('\n')
 }
@@ -66,41 +72,60 @@ function addAdvice (error: unknown): never {
 /** Returns the lines with the commands for the advice in a refusal. */
 function commandsAfter (error: ExplainedError): string {
   if (!(error instanceof RejectedError)) return ''
-  const line = (purpose: string, words: Array<string | number>): string => (
-    `\nTo ${purpose}, run: changewell ${escapeLine(words.map(String).map(shellWord).join(' '))}`)
-  const { revision = 0, parts = [], needsProposal } = (error.problem as Partial<Problems['FORBIDDEN']>).undo ?? {}
-  if (error.code !== 'UNDO_CONFLICT') {
-    return parts.map((part) => line('undo only your part', ['undo', revision, '--tenant', part, ...needsProposal ? ['--propose'] : []])).join('')
-  }
-  const conflict = error.problem as Partial<Problems['UNDO_CONFLICT']>
-  const { tenant, collection, key, previous } = conflict
+  if (error.code === 'UNDO_CONFLICT') return commandsForConflict(error.problem as Conflict)
+  const { undo } = error.problem as Partial<Problems['FORBIDDEN']>
+  const { revision = 0, parts = [], needsProposal } = undo ?? {}
+  const flags = needsProposal ? ['--propose'] : []
+  const lines = parts.map((part) => (
+    commandLine('undo only your part', ['undo', revision, '--tenant', part, ...flags])))
+  return lines.join('')
+}
+
+function commandsForConflict (conflict: Conflict): string {
+  const { tenant, collection, key } = conflict
   const flags = conflict.lacksWrite ? ['--propose'] : []
-  const later = line('undo the later write', ['undo', conflict.revision!, ...flags])
-  // A node of release 0.3.0 omits `previous`.
-  if (key === undefined || previous === undefined) return later
+  const undoLater = commandLine('undo the later write', ['undo', conflict.revision!, ...flags])
+  if (key === undefined || !hasPrevious(conflict)) return undoLater
   const names = [nameOf(tenant!, collection!.replaceAll('/', '%2F')), key]
-  const options = ['--at', previous, ...flags]
-  const words = names.some((name) => name.startsWith('-')) ? [...options, '--', ...names] : [...names, ...options]
-  return later + line('discard both', ['revert', ...words])
+  const options = ['--at', conflict.previous, ...flags]
+  const looksLikeOption = names.some((name) => name.startsWith('-'))
+  const words = looksLikeOption ? [...options, '--', ...names] : [...names, ...options]
+  return undoLater + commandLine('discard both', ['revert', ...words])
+}
+
+function commandLine (purpose: string, words: Array<string | number>): string {
+  const command = words.map(String).map(shellWord).join(' ')
+  return `\nTo ${purpose}, run: changewell ${escapeLine(command)}`
 }
 
 /** Returns the texts that tell people what an undo leaves, and which schemas its values violate. */
 export function warningsOf (undo: Undo): string[] {
-  const { undone: { events }, newState, truncated = false } = undo
+  const { undone: { events, isPart }, newState, truncated = false } = undo
   const violations = undo.violations.map((violation) => withoutUnsealedValue(violation, undo))
   const warnings = describeNotes(undo).map(escapeLine)
   if (newState !== undefined) warnings.push(escapeLine(describeNewState(newState)))
-  if (undo.undone.isPart) warnings.push('The write has also changed other tenants, which this undo leaves as they are.')
-  if (events > 0) warnings.push(`The write has ${count(events, 'event')}, which no undo takes back.`)
-  if (violations.length > 0) warnings.push(`The restored values violate a schema:${listViolations({ violations, truncated })}`)
-  else if (truncated) warnings.push('The restored values could not be checked against their schemas.')
+  if (isPart) {
+    warnings.push('The write has also changed other tenants, which this undo leaves as they are.')
+  }
+  if (events > 0) {
+    warnings.push(`The write has ${count(events, 'event')}, which no undo takes back.`)
+  }
+  if (violations.length > 0) {
+    const list = listViolations({ violations, truncated })
+    warnings.push(`The restored values violate a schema:${list}`)
+  } else if (truncated) {
+    warnings.push('The restored values could not be checked against their schemas.')
+  }
   return warnings
 }
 
 /** The value that replaces a sealed one is a secret. The rule `x-sealed` never quotes a value. */
 function withoutUnsealedValue (violation: Violation, { changes }: Undo): Violation {
-  const { before = null } = changes.find(({ tenant, collection, key }) => (
-    tenant === violation.tenant && collection === violation.collection && key === violation.key)) ?? {}
+  const { tenant, collection, key, rule } = violation
+  const change = changes.find((each) => (
+    each.tenant === tenant && each.collection === collection && each.key === key))
+  const before = change?.before ?? null
   const json = before instanceof RawJson ? before.bytes : JSON.stringify(before)
-  return isSealed(json) && violation.rule !== 'x-sealed' ? { ...violation, excerpt: hiddenText } : violation
+  const quotesSecret = isSealed(json) && rule !== 'x-sealed'
+  return quotesSecret ? { ...violation, excerpt: hiddenText } : violation
 }

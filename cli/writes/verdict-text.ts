@@ -15,57 +15,105 @@ export interface Awaited {
 const listedMax = 20
 
 /** Returns null if no consumer is known. */
-export function progressOf ({ cause, running, expected, gaps }: Verdict, revision: number): string | null {
-  if (gaps.length > 0) return `The list of consumers is incomplete. ${gaps.join(' ')}`
-  if (cause === 'incomplete') return 'The list of consumers is incomplete. Some were connected to a node that is down or has restarted.'
+export function progressOf (verdict: Verdict, revision: number): string | null {
+  const { cause, running, expected, gaps } = verdict
+  if (gaps.length > 0) return `The ${incompleteText(gaps)}`
+  if (cause === 'incomplete') {
+    return `The ${incompleteText(['Some were connected to a node that is down or has restarted.'])}`
+  }
   if (expected === 0) return null
-  return `${running} of ${count(expected, 'consumer')} ${running === 1 ? 'has' : 'have'} applied revision ${revision}.`
+  const verb = running === 1 ? 'has' : 'have'
+  return `${running} of ${count(expected, 'consumer')} ${verb} applied revision ${revision}.`
 }
 
 export function warningsOf ({ result, ended, ignored }: Verdict): string[] {
-  return [
-    result === 'good' && ended.count > 0 && `${count(ended.count, 'consumer')} ended during the wait:${findingsText(ended)}`,
-    ignored.count > 0 && `ignored ${count(ignored.count, `${hasRejection(ignored) ? 'unwell' : 'silent or failed'} consumer`)}:${findingsText(ignored)}`,
-  ].filter((text) => text !== false)
+  const warnings: string[] = []
+  if (result === 'good' && ended.count > 0) {
+    warnings.push(`${count(ended.count, 'consumer')} ended during the wait:${findingsText(ended)}`)
+  }
+  if (ignored.count > 0) {
+    const noun = hasRejection(ignored) ? 'unwell consumer' : 'silent or failed consumer'
+    warnings.push(`ignored ${count(ignored.count, noun)}:${findingsText(ignored)}`)
+  }
+  return warnings
 }
 
 /** Says why a verdict is not good. */
 export function failureOf (verdict: Verdict, awaited: Awaited): string {
-  const { revision, waitSeconds, consumersMin, isBaking, isStrict } = awaited
-  const { cause, suspects, gaps, running } = verdict
+  const { revision, consumersMin, isBaking, isStrict } = awaited
+  const { cause, suspects, running } = verdict
   const consumers = count(suspects.count, 'consumer')
-  const list = listOf(suspects.instances.map(({ problem, ...instance }) => (
-    `${consumerName(instance)}${problem.startsWith('rejects') ? ', possibly because of another write' : ''}: ${problem}`)), suspects.count)
-  const ended = `no consumer runs with revision ${revision}, because they ${hasRejection(suspects) ? 'reject other values' : 'have failed or ended'}.`
-  const incomplete = `list of consumers is incomplete. ${gaps.join(' ')}`
+  const list = suspectsText(suspects)
   switch (cause) {
     case 'rejected':
-    case 'failed': {
-      const reasons = findingsText(suspects, (problem) => problem.replace(/^.*? revision \d+: /, ''))
-      return `${consumers} ${cause === 'failed' ? 'failed with' : 'rejected'} revision ${revision}:${reasons}`
+      return `${consumers} rejected revision ${revision}:${reasonsText(suspects)}`
+    case 'failed':
+      return `${consumers} failed with revision ${revision}:${reasonsText(suspects)}`
+    case 'restarts':
+      return `${consumers} did not stay up with revision ${revision}:${list}`
+    case 'vanished':
+      return `${consumers} ended after revision ${revision}, and did not return:${list}`
+    case 'lost': {
+      const strictness = isStrict ? ', and --strict tolerates none' : ''
+      return `${consumers} fell silent after revision ${revision}${strictness}:${list}`
     }
-    case 'restarts': return `${consumers} did not stay up with revision ${revision}:${list}`
-    case 'vanished': return `${consumers} ended after revision ${revision}, and did not return:${list}`
-    case 'lost': return `${consumers} fell silent after revision ${revision}${isStrict ? ', and --strict tolerates none' : ''}:${list}`
     case 'replaced': {
       const moment = isBaking ? 'before the end of --bake' : `before ${consumers} confirmed it`
       return `a later write or an expiry has replaced a value of revision ${revision} ${moment}:` +
         listOf(suspects.instances.map(consumerName), suspects.count)
     }
-    case 'ended': return ended
-    case 'too-few': return `--min-consumers requires ${count(consumersMin, 'consumer')}, but the number with revision ${revision} is ${running}.`
+    case 'ended':
+      return noneRunsText(suspects, revision)
+    case 'too-few':
+      return `--min-consumers requires ${count(consumersMin, 'consumer')}, ` +
+        `but the number with revision ${revision} is ${running}.`
   }
-  if (cause === 'absent' && running === 0) return `${ended}${list}`
-  if (suspects.count === 0) return `cannot confirm revision ${revision}, because the ${gaps.length > 0 ? incomplete : 'time has ended.'}`
-  const verb = isBaking ? `did not stay current after revision ${revision}` : `did not apply revision ${revision} within ${waitSeconds} s`
-  return `${consumers} ${verb}:${list}${gaps.length > 0 ? `\nThe ${incomplete}` : ''}`
+  if (cause === 'absent' && running === 0) return noneRunsText(suspects, revision) + list
+  return timeoutText(verdict, awaited)
+}
+
+function noneRunsText (suspects: Findings, revision: number): string {
+  const reason = hasRejection(suspects) ? 'reject other values' : 'have failed or ended'
+  return `no consumer runs with revision ${revision}, because they ${reason}.`
+}
+
+function timeoutText ({ suspects, gaps }: Verdict, awaited: Awaited): string {
+  const { revision, waitSeconds, isBaking } = awaited
+  if (suspects.count === 0) {
+    const reason = gaps.length > 0 ? incompleteText(gaps) : 'time has ended.'
+    return `cannot confirm revision ${revision}, because the ${reason}`
+  }
+  const fault = isBaking
+    ? `did not stay current after revision ${revision}`
+    : `did not apply revision ${revision} within ${waitSeconds} s`
+  const note = gaps.length > 0 ? `\nThe ${incompleteText(gaps)}` : ''
+  return `${count(suspects.count, 'consumer')} ${fault}:${suspectsText(suspects)}${note}`
+}
+
+function incompleteText (gaps: string[]): string {
+  return `list of consumers is incomplete. ${gaps.join(' ')}`
+}
+
+function suspectsText ({ count, instances }: Findings): string {
+  const lines = instances.map(({ problem, ...instance }) => {
+    const doubt = problem.startsWith('rejects') ? ', possibly because of another write' : ''
+    return `${consumerName(instance)}${doubt}: ${problem}`
+  })
+  return listOf(lines, count)
+}
+
+/** Omits the revision from each problem, because the sentence before the list names it. */
+function reasonsText (suspects: Findings): string {
+  return findingsText(suspects, (problem) => problem.replace(/^.*? revision \d+: /, ''))
 }
 
 function hasRejection ({ instances }: Findings): boolean {
   return instances.some(({ problem }) => problem.startsWith('rejects'))
 }
 
-function findingsText ({ count, instances }: Findings, shorten = (problem: string): string => problem): string {
+function findingsText (
+  { count, instances }: Findings, shorten = (problem: string): string => problem
+): string {
   return listOf(instances.map((each) => `${consumerName(each)}: ${shorten(each.problem)}`), count)
 }
 

@@ -34,49 +34,60 @@ const requestMs = 10_000
 const firstResponseMs = 15_000
 
 /** The result of the wait has the reason of these events. */
-const finalEvents = ['aborted', 'undone', 'unconfirmed', 'rejected', 'withdrawn', 'outdated', 'expired']
+const finalEvents = [
+  'aborted', 'undone', 'unconfirmed', 'rejected', 'withdrawn', 'outdated', 'expired',
+]
 
 const waitingStates = ['open', 'running', 'paused', 'applied']
 
+type Stage = RolloutDetails['stages'][number]
+
 /**
- * Waits until a rollout and the watch of its last write have ended, and shows the progress on standard error. Retries
- * while no node responds.
+ * Waits until a rollout and the watch of its last write have ended, and shows the progress on
+ * standard error. Retries while no node responds.
  *
  * @returns the applied rollout
- * @throws ExplainedError with one of `rolloutExitCodes`, or with 1 if the node refuses the first request
+ * @throws ExplainedError with one of `rolloutExitCodes`, or 1 if the node refuses the first request
  */
-export async function waitForRollout ({ url, id, seconds = Infinity }: RolloutWait): Promise<RolloutDetails> {
+export async function waitForRollout (wait: RolloutWait): Promise<RolloutDetails> {
+  const { url, id, seconds = Infinity } = wait
   const call = await openCall(url, { timeoutMs: requestMs })
   const progress = new Progress()
   const startedAt = performance.now()
   let hasResponse = false
   for (;;) {
-    const result = await call<RolloutDetails>('GET', `/rollouts/${id}`).then(({ body }) => body, (error: Error) => error)
+    const result = await readRollout(call, id)
     const elapsedMs = performance.now() - startedAt
     const isLate = elapsedMs >= seconds * 1000
     if (result instanceof Error) {
       if (isRejection(result, 'PROPOSAL_NOT_FOUND')) await assertNoPlainProposal(call, id)
       if (isPermanent(result) && !hasResponse) explainOldNode('rollouts')(result)
-      const isHopeless = isPermanent(result) || (!hasResponse && elapsedMs >= firstResponseMs)
-      if (isHopeless || isLate) throw unknownResult(id, result.message)
+      const isUnreachable = !hasResponse && elapsedMs >= firstResponseMs
+      if (isPermanent(result) || isUnreachable || isLate) throw unknownResult(id, result.message)
       progress.showFailure(result)
     } else {
+      const { state, isWatched } = result
       hasResponse = true
       progress.show(result)
-      if (result.state === 'applied' && (!result.isWatched || isLate)) return reportWatch(result)
-      if (!waitingStates.includes(result.state)) throw notApplied(result)
-      if (isLate) throw unknownResult(id, `it is still ${result.state} after ${durationText(seconds)}.`)
+      if (state === 'applied' && (!isWatched || isLate)) return reportWatch(result)
+      if (!waitingStates.includes(state)) throw notApplied(result)
+      if (isLate) throw unknownResult(id, `it is still ${state} after ${durationText(seconds)}.`)
     }
     await sleep(Math.min(pollMs, seconds * 1000 - elapsedMs))
   }
+}
+
+function readRollout (call: Call, id: number): Promise<RolloutDetails | Error> {
+  const response = call<RolloutDetails>('GET', `/rollouts/${id}`)
+  return response.then(({ body }) => body, (error: Error) => error)
 }
 
 /** The route for rollouts does not find a proposal without stages. */
 async function assertNoPlainProposal (call: Call, id: number): Promise<void> {
   const found = await call<ProposalSummary>('GET', `/proposals/${id}`).catch(nullIfRefused)
   if (found === null) return
-  throw new ExplainedError(`proposal ${id} has no stages, so there is no rollout to wait for. The proposal is ${found.body.state}. ` +
-    `To see it, run: changewell proposals show ${id}`)
+  throw new ExplainedError(`proposal ${id} has no stages, so there is no rollout to wait for. ` +
+    `The proposal is ${found.body.state}. To see it, run: changewell proposals show ${id}`)
 }
 
 /** Other errors can end when a node restarts, or when the cluster has a new leader. */
@@ -91,11 +102,16 @@ function reportWatch (rollout: RolloutDetails): RolloutDetails {
   const { id, revision, isWatched, verdict } = rollout
   const summary = escapeLine(verdict?.summary ?? '')
   if (verdict?.result === 'bad') {
-    const text = `the last write of rollout ${id} is bad, and remains as revision ${revision}: ${summary}`
-    throw new ExplainedError(`${text}\n${undoHint(revision!)}`, rolloutExitCodes.notApplied)
+    const fact = `the last write of rollout ${id} is bad, and remains as revision ${revision}`
+    const message = `${fact}: ${summary}\n${undoHint(revision!)}`
+    throw new ExplainedError(message, rolloutExitCodes.notApplied)
   }
-  if (isWatched) printWarning('the cluster still watches the last write, and undoes it if it is bad.')
-  if (verdict?.result === 'unknown') printWarning(`the last write is applied, but not confirmed: ${summary}.`)
+  if (isWatched) {
+    printWarning('the cluster still watches the last write, and undoes it if it is bad.')
+  }
+  if (verdict?.result === 'unknown') {
+    printWarning(`the last write is applied, but not confirmed: ${summary}.`)
+  }
   return rollout
 }
 
@@ -106,39 +122,27 @@ function notApplied ({ id, state, reason }: RolloutDetails): ExplainedError {
 }
 
 function unknownResult (id: number, cause: string): ExplainedError {
-  const advice = `It can still be applied or aborted. To keep waiting, run: changewell rollouts wait ${id}`
-  return new ExplainedError(`the result of rollout ${id} is unknown: ${cause}\n${advice}`, rolloutExitCodes.unknown)
+  const message = `the result of rollout ${id} is unknown: ${cause}\n` +
+    `It can still be applied or aborted. To keep waiting, run: changewell rollouts wait ${id}`
+  return new ExplainedError(message, rolloutExitCodes.unknown)
 }
 
 /** Prints only what is new, so that the log of a pipeline stays short. */
 class Progress {
+  /** The labels of the stages: the name of a ring, or a percentage. */
   readonly #skipped = new Set<string>()
   #eventCount = 0
   #status = ''
   #isFailing = false
 
   show (rollout: RolloutDetails): void {
-    const { state, events, stages, isWatched, programs = [] } = rollout
+    const { state, isWatched } = rollout
     this.#isFailing = false
-    for (const { reason, ...event } of events.slice(this.#eventCount)) {
-      stderr.write(`${eventText({ ...event, ...reason !== undefined && !finalEvents.includes(event.type) && { reason } })}\n`)
-    }
-    this.#eventCount = events.length
-    const isCutShort = events.some(({ type, identity }) => type === 'finished' && identity !== undefined) ||
-      stages.some((stage) => stage.state === 'skipped' && events.some(({ ring }) => ring === stage.ring))
-    for (const stage of stages) if (stage.state === 'skipped') this.#showSkipped(stage, isCutShort && state === 'applied')
-    if (state === 'open') return this.#showStatus(state, 'waiting for an approval')
-    if (isWatched) return this.#showStatus(state, 'watching the last write')
-    if (state !== 'running') return
-    const instances = programs.length === 0 ? '' : `, instances: ${countsText(countsOf(programs))}`
-    if (isInWaves(rollout)) return this.#showStatus(`waves${instances}`, `the rest follows in waves${instances}`)
-    const stage = currentStage(stages)
-    if (stage === undefined) return
-    const phase = `${escapeLine(stage.ring)}: ${stage.state}`
-    const counts = stage.percent === undefined ? `, consumers: ${consumersText(stage)}` : instances
-    // In a large fleet, the counts change all the time.
-    const status = stage.state === 'baking' ? `${phase} ${Math.max(1, Math.ceil(stage.secondsLeft / 60))}` : phase + counts
-    this.#showStatus(status, `${phase}${counts}, ${durationText(stage.secondsLeft)} left`)
+    this.#showEvents(rollout)
+    this.#showSkipped(rollout)
+    if (state === 'open') this.#showStatus(state, 'waiting for an approval')
+    else if (isWatched) this.#showStatus(state, 'watching the last write')
+    else if (state === 'running') this.#showRunning(rollout)
   }
 
   showFailure ({ message }: Error): void {
@@ -146,11 +150,38 @@ class Progress {
     this.#isFailing = true
   }
 
-  #showSkipped ({ ring, percent }: RolloutDetails['stages'][number], isCutShort: boolean): void {
-    if (this.#skipped.has(ring)) return
-    this.#skipped.add(ring)
-    const cause = percent === undefined ? 'no consumer there would get the values' : 'no running program could try the values'
-    printWarning(`the stage ${escapeLine(ring)} was skipped: ${isCutShort ? 'a person has finished the rollout' : cause}.`)
+  #showEvents ({ events }: RolloutDetails): void {
+    for (const event of events.slice(this.#eventCount)) {
+      const { reason, ...withoutReason } = event
+      stderr.write(`${eventText(finalEvents.includes(event.type) ? withoutReason : event)}\n`)
+    }
+    this.#eventCount = events.length
+  }
+
+  #showSkipped (rollout: RolloutDetails): void {
+    for (const stage of rollout.stages) {
+      const { state, ring: label } = stage
+      if (state !== 'skipped' || this.#skipped.has(label)) continue
+      this.#skipped.add(label)
+      printWarning(`the stage ${escapeLine(label)} was skipped: ${causeOfSkip(stage, rollout)}.`)
+    }
+  }
+
+  #showRunning (rollout: RolloutDetails): void {
+    const { stages, programs = [] } = rollout
+    const instances = programs.length === 0 ? '' : `, instances: ${countsText(countsOf(programs))}`
+    if (isInWaves(rollout)) {
+      return this.#showStatus(`waves${instances}`, `the rest follows in waves${instances}`)
+    }
+    const stage = currentStage(stages)
+    if (stage === undefined) return
+    const { ring: label, state, percent, secondsLeft } = stage
+    const phase = `${escapeLine(label)}: ${state}`
+    const counts = percent === undefined ? `, consumers: ${consumersText(stage)}` : instances
+    const minutesLeft = Math.max(1, Math.ceil(secondsLeft / 60))
+    // In a large fleet, the counts change all the time.
+    const status = state === 'baking' ? `${phase} ${minutesLeft}` : phase + counts
+    this.#showStatus(status, `${phase}${counts}, ${durationText(secondsLeft)} left`)
   }
 
   /** @param status the line is omitted while this text stays the same */
@@ -158,4 +189,19 @@ class Progress {
     if (status !== this.#status) stderr.write(`  ${line}\n`)
     this.#status = status
   }
+}
+
+function causeOfSkip ({ percent }: Stage, rollout: RolloutDetails): string {
+  if (rollout.state === 'applied' && isCutShort(rollout)) return 'a person has finished the rollout'
+  return percent === undefined
+    ? 'no consumer there would get the values'
+    : 'no running program could try the values'
+}
+
+function isCutShort ({ events, stages }: RolloutDetails): boolean {
+  const isFinishedByPerson = events.some(({ type, identity }) => (
+    type === 'finished' && identity !== undefined))
+  const hasStarted = (stage: Stage): boolean => events.some((event) => event.ring === stage.ring)
+  const skipsStartedStage = stages.some((stage) => stage.state === 'skipped' && hasStarted(stage))
+  return isFinishedByPerson || skipsStartedStage
 }

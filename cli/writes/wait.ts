@@ -8,10 +8,11 @@ import type { ChangePage } from '../../presentation/responses.ts'
 import { callOf, openCall, openStreamCall, type Call } from '../api/call.ts'
 import { listConsumers } from '../api/consumers.ts'
 import { durationOption } from '../options/duration.ts'
-import { ConsumerWait, type Written } from './consumer-wait.ts'
+import { ConsumerWait } from './consumer-wait.ts'
 import { undoWrite } from './undo-write.ts'
 import { warningsOf } from './verdict-text.ts'
 import { isMissingTenant } from './written-tenants.ts'
+import type { AppliedWrite } from '../api/write-plan.ts'
 
 export interface WaitOptions {
   url: string
@@ -84,7 +85,7 @@ export async function assertCanWait ({ url, wait }: WaitOptions, tenant: string)
  * @throws ExplainedError if the consumers have not confirmed the write
  */
 export async function waitForConsumers (
-  options: WaitOptions, written: Pick<Written, 'tenant'> & Partial<Written>
+  options: WaitOptions, written: AppliedWrite
 ): Promise<void> {
   if (options.wait === undefined) return
   const send = await openStreamCall(options.url)

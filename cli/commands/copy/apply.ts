@@ -220,7 +220,8 @@ async function check (send: StreamCall, prepared: Prepared, options: Options): P
     const preview = async (mode: WriteMode): Promise<void> => {
       checked = await sendPrepared(send, prepared, { ...options, ...mode }, true) as Import
     }
-    await sendWrite({ ...planWrite({ send, options, isShown: false }, prepared), preview }, { ...options, dryRun: true })
+    const plan = { ...planWrite({ send, options, isShown: false }, prepared), preview }
+    await sendWrite(plan, { ...options, dryRun: true })
     return checked
   } catch (error) {
     if (!isRejection(error, 'ROLLOUT_CONFLICT')) throw error

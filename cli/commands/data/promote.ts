@@ -5,13 +5,13 @@ import { ExplainedError } from '../../../lib/explained-error.ts'
 import { count, shortList } from '../../../lib/amounts.ts'
 import type { RawJson } from '../../../model/json/raw-json.ts'
 import { addWaitOptions, type WaitOptions } from '../../writes/wait.ts'
-import { listValues, type ListedPlace, type ListedValue } from '../../writes/other-values.ts'
+import { listValues, type ListedValue } from '../../writes/other-values.ts'
 import { exclusionsOf, explainOldNode } from '../../api/old-node.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { inLine } from '../../terminal/guard.ts'
 import { inheriting } from '../../api/inheritance.ts'
 import { nameOf } from '../../api/item.ts'
-import { findCurrentPlace, findTenant, meaningsOf, throwMissing, type Place } from '../../api/place.ts'
+import { findCurrentPlace, findTenant, meaningsOf, throwMissing, type Place, type PlaceName } from '../../api/place.ts'
 import { PendingChanges } from '../../api/pending-changes.ts'
 import { describeReach, readReach, withReach, type Reach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
@@ -187,9 +187,9 @@ async function report (job: Job, { promotion, reach }: Shown, mode: WriteMode): 
 
 /** Lists the values of the target whose keys a promotion covers. */
 async function listPromoted (
-  send: StreamCall, source: ListedPlace, target: ListedPlace, keys: string[]
+  send: StreamCall, source: PlaceName, target: PlaceName, keys: string[]
 ): Promise<ListedValue[]> {
-  const listOwn = async (place: ListedPlace): Promise<ListedValue[]> => (
+  const listOwn = async (place: PlaceName): Promise<ListedValue[]> => (
     (await listValues(send, place)).filter(({ isInChild, isTemporary }) => !isInChild && !isTemporary))
   const chosen = (await listOwn(source)).filter(({ key }) => keys.length === 0 || keys.includes(key))
   const names = new Set(chosen.map(({ collection, key }) => nameOf(collection, key)))

@@ -7,7 +7,7 @@ import { isDecimal } from '../../../model/names.ts'
 import { count } from '../../../lib/amounts.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { addWaitOptions, type WaitOptions } from '../../writes/wait.ts'
-import { listValues, type ListedPlace, type ListedValue } from '../../writes/other-values.ts'
+import { listValues, type ListedValue } from '../../writes/other-values.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import {
@@ -91,7 +91,7 @@ async function run (name: string, key: string | undefined, options: Options): Pr
     return result
   }
 
-  async function listUnchanged (reverted: ListedPlace): Promise<ListedValue[]> {
+  async function listUnchanged (reverted: PlaceName): Promise<ListedValue[]> {
     // The revert can have deleted the collection.
     const values = await unlessMissing(listValues(send, reverted)) ?? []
     return values.filter((value) => (children || !value.isInChild) && (key === undefined || value.key === key))

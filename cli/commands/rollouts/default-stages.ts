@@ -40,7 +40,7 @@ async function defaults (
   }
   if (stages === undefined) return print(all.filter(isOwn), json)
 
-  for (const { ring } of stages) await assertUsable(call, tenant!, ring)
+  for (const { ring: label } of stages) await assertUsable(call, tenant!, label)
   await updateSettings(url, ({ defaultStages = [], healthChecks = [] }) => {
     for (const { check } of stages) {
       if (check === undefined || healthChecks.some(({ name }) => name === check)) continue
