@@ -11,7 +11,7 @@ import { ExplainedError } from '../../lib/explained-error.ts'
 import { countChildren, isEmptyGap, queryOf, type Scope } from './history-gap.ts'
 import { inheriting, seemsToInherit } from './inheritance.ts'
 import { SignedOutError } from './session.ts'
-import { findPlace } from './place.ts'
+import { findSubtree } from './subtree.ts'
 
 export interface Position {
   clusterId: string
@@ -174,7 +174,7 @@ export async function * follow (
 async function scopeOf (urls: string, name: string, inherits: boolean | undefined): Promise<Scope> {
   const send = await openStreamCall(urls)
   const collections = callOf(inheriting(send, inherits === false))
-  const { tenant, tenantId, collection } = await findPlace(callOf(send), name, { collections })
+  const { tenant, tenantId, collection } = await findSubtree(callOf(send), name, { collections })
   if (collection === undefined && inherits === undefined && await seemsToInherit(send, tenant)) {
     warn(`${tenant} inherits values. To see their changes, add --inherit, or watch one collection.`)
   }

@@ -2,7 +2,7 @@ import type { ChangePage, Tenant, TenantPage } from '../../presentation/response
 import { RejectedError, type StreamCall } from './call.ts'
 import { tenantPath } from './paths.ts'
 import { inheriting } from './inheritance.ts'
-import { openSnapshot } from './place.ts'
+import { openSnapshot } from './subtree.ts'
 import { readJson } from './raw-json.ts'
 import { readDumpLines } from './read-dump.ts'
 

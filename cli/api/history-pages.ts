@@ -1,7 +1,7 @@
 import { countText } from '../../lib/amounts.ts'
 import type { RawJson } from '../../model/json/raw-json.ts'
 import type { TenantHistory } from '../../presentation/responses.ts'
-import type { Moment } from './place.ts'
+import type { Moment } from './subtree.ts'
 import { missingIn } from './old-node.ts'
 
 /** Each change in the history of a tenant names a tenant. */

@@ -1,6 +1,6 @@
 /* The description of a write, which a command passes to `sendWrite`. */
 import type { Import, Submitted } from '../../presentation/responses.ts'
-import type { PlaceName } from './place.ts'
+import type { SubtreeName } from './subtree.ts'
 import type { SubmitOptions } from './post-write.ts'
 
 /** The options that select the step of a plan. They differ from the flags if a protection demands a rollout. */
@@ -54,7 +54,7 @@ export interface AppliedWrite {
   /** The revisions of the keys of the collection that the consumers must also have. A deleted key has 0. */
   otherValues?: Map<string, number>
   /** Like `otherValues`, but for several collections. Later writes may replace these values. */
-  listUnchanged?: (place: PlaceName) => Promise<UnchangedValue[]>
+  listUnchanged?: (subtree: SubtreeName) => Promise<UnchangedValue[]>
 }
 
 export interface UnchangedValue {

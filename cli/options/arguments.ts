@@ -11,7 +11,7 @@ export function collectionArgument (): Argument {
     })
 }
 
-/** An argument for `findPlace`. */
+/** An argument for `findSubtree`. */
 export function placeArgument (name = 'place'): Argument {
   return new Argument(`<${name}>`, 'A tenant with its child tenants, such as acme/web, or a collection, such as acme/web/config')
 }

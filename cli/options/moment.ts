@@ -2,7 +2,7 @@ import { createRequire } from 'node:module'
 import type { ParsedComponents } from 'chrono-node'
 import { InvalidArgumentError, Option } from 'commander'
 import { instantsOf } from '../../lib/local-time.ts'
-import type { Moment } from '../api/place.ts'
+import type { Moment } from '../api/subtree.ts'
 
 const require = createRequire(import.meta.url)
 

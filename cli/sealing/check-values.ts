@@ -7,7 +7,7 @@ import { isSealed } from '../../model/sealed/format.ts'
 import { describeFindings, type Finding } from '../../presentation/value-faults.ts'
 import { openStreamCall } from '../api/call.ts'
 import type { Change } from '../api/change.ts'
-import type { PlaceName } from '../api/place.ts'
+import type { SubtreeName } from '../api/subtree.ts'
 import { readReach } from '../api/reach.ts'
 import { printWarning } from '../terminal/print-warning.ts'
 import { futureRecipients } from './recipients.ts'
@@ -21,12 +21,12 @@ const refused: Array<Finding['type']> = ['private-key', 'opened', 'quoted']
 /**
  * Finds the mistakes with secrets in a write.
  *
- * @param places contain the changes. Without them, the check ignores the stored values and the descendants.
+ * @param subtrees contain the changes. Without them, the check ignores the stored values and the descendants.
  */
-export async function checkValues (url: string, changes: Changes, places: PlaceName[] = []): Promise<Finding[]> {
+export async function checkValues (url: string, changes: Changes, subtrees: SubtreeName[] = []): Promise<Finding[]> {
   const send = await openStreamCall(url)
   const state = new SealedState()
-  for (const place of places) await state.read(send, place)
+  for (const subtree of subtrees) await state.read(send, subtree)
   const findings: Finding[] = []
   const spreading: Change[] = []
   for await (const change of changes) {
@@ -40,16 +40,16 @@ export async function checkValues (url: string, changes: Changes, places: PlaceN
     if (type !== null) findings.push({ type, tenant, collection, key, ...isOverride && { detail: `inherited from ${replaced!.tenant}` } })
   }
   // The snapshot of a collection lacks the descendants, and that of their tenant can be large.
-  const collections = places.filter(({ collection }) => collection !== undefined)
+  const collections = subtrees.filter(({ collection }) => collection !== undefined)
   if (collections.length > 0 && await hasHeirs(url, spreading)) {
-    for (const place of collections) await state.readTenants(send, place)
+    for (const subtree of collections) await state.readTenants(send, subtree)
   }
   return [...findings, ...await checkRecipients(url, state)]
 }
 
 /** Prints the result of `checkValues`. */
-export async function warnAboutValues (url: string, changes: Changes, places?: PlaceName[]): Promise<void> {
-  printFindings(await checkValues(url, changes, places))
+export async function warnAboutValues (url: string, changes: Changes, subtrees?: SubtreeName[]): Promise<void> {
+  printFindings(await checkValues(url, changes, subtrees))
 }
 
 /** Only a terminal gets the guess that a value is a secret. */

@@ -7,7 +7,7 @@ import type { Recipient } from '../../model/sealed/recipient.ts'
 import { callOnce } from '../api/call.ts'
 import { explainOldNode } from '../api/old-node.ts'
 import { tenantPath } from '../api/paths.ts'
-import { unlessMissing } from '../api/place.ts'
+import { unlessMissing } from '../api/subtree.ts'
 import { shellWord } from '../../lib/shell-word.ts'
 import { readRecipientsFile } from './key-files.ts'
 

@@ -8,7 +8,7 @@ import { isSealed, readEnvelope } from '../../model/sealed/format.ts'
 import { looksSecret } from '../../model/sealed/looks-secret.ts'
 import { openStreamCall } from '../api/call.ts'
 import type { Item, Source, Value } from '../api/item.ts'
-import { readPlace, unlessMissing } from '../api/place.ts'
+import { readSubtree, unlessMissing } from '../api/subtree.ts'
 import type { Target } from '../api/target.ts'
 import { printWarning } from '../terminal/print-warning.ts'
 import { Opener, unsealOption, type UnsealOptions } from './opener.ts'
@@ -97,7 +97,7 @@ function assertNoMemberMatches (patterns: string[], values: Value[]): void {
 
 async function readSealed (url: string, target: Target): Promise<Map<string, Buffer>> {
   const sealed = new Map<string, Buffer>()
-  for await (const { value } of readPlace(await openStreamCall(url), target)) {
+  for await (const { value } of readSubtree(await openStreamCall(url), target)) {
     if (value !== undefined && isSealed(value.data)) sealed.set(value.key, Buffer.from(value.data))
   }
   return sealed

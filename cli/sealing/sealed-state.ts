@@ -5,7 +5,7 @@ import { RejectedError, nullIfRefused, type StreamCall } from '../api/call.ts'
 import type { Change } from '../api/change.ts'
 import { inheriting } from '../api/inheritance.ts'
 import type { Item } from '../api/item.ts'
-import { readPlace, type PlaceName } from '../api/place.ts'
+import { readSubtree, type SubtreeName } from '../api/subtree.ts'
 
 type Moment = 'before' | 'after'
 
@@ -32,15 +32,15 @@ export class SealedState {
   readonly #rings = new Set<string>()
 
   /** Reads the own and the inherited values of a place. Omits those that the caller cannot read. */
-  async read (send: StreamCall, place: PlaceName): Promise<void> {
+  async read (send: StreamCall, place: SubtreeName): Promise<void> {
     if (place.collection === undefined) await this.readTenants(send, place)
     if (place.collection !== undefined || place.tenant.includes('/')) await this.#readEffective(send, place)
   }
 
   /** Reads the own values of a tenant and its descendants. */
-  async readTenants (send: StreamCall, { tenant, collection }: PlaceName): Promise<void> {
+  async readTenants (send: StreamCall, { tenant, collection }: SubtreeName): Promise<void> {
     try {
-      for await (const item of readPlace(send, { tenant })) {
+      for await (const item of readSubtree(send, { tenant })) {
         if (item.collection === undefined || item.collection === (collection ?? item.collection)) this.#add(item)
       }
     } catch (error) {
@@ -90,10 +90,10 @@ export class SealedState {
   }
 
   /** A tenant that the write creates inherits from its nearest existing ancestor. */
-  async #readEffective (send: StreamCall, place: PlaceName): Promise<void> {
+  async #readEffective (send: StreamCall, place: SubtreeName): Promise<void> {
     try {
       let top: string | undefined
-      for await (const item of readPlace(inheriting(send), place)) {
+      for await (const item of readSubtree(inheriting(send), place)) {
         top ??= item.tenant
         if (item.tenant !== top) break
         this.#add(item)

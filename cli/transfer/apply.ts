@@ -83,13 +83,13 @@ export async function planApply (source: Source, options: ApplyOptions): Promise
   }
   const changes = await collectChanges(comparison, source, count).catch(allowParts)
   // A large dump is read once more only if it has sealed values.
-  const places = count > 0 && (isImport || comparison.wantsSealed) ? comparison.topPlaces() : []
+  const places = count > 0 && (isImport || comparison.wantsSealed) ? comparison.topSubtrees() : []
   const findings = await checkValues(url, changes ?? (places.length > 0 ? putsOf(comparison, source) : []), places)
   if (isImport) assertNoRefusedValues(findings, true)
   printFindings(findings)
   const updates = comparison.missingUpdates()
   const summary = `${added} to add, ${changed} to change, ${deleted} to delete, ${unchanged} unchanged`
-  const scopes = comparison.topPlaces().map((place): Scope => (
+  const scopes = comparison.topSubtrees().map((place): Scope => (
     { ...place, hasChildren: true, includes: (name) => comparison.determines(name) }))
   const differences = () => changes ?? [...comparison.differences(), ...comparison.removals]
   if (dryRun === true) {

@@ -7,7 +7,7 @@ import { withProgress } from '../terminal/progress.ts'
 import { Comparison, parentsOf, type KeyListener } from './comparison.ts'
 import { FaultList } from './fault-list.ts'
 import type { Item, Source } from '../api/item.ts'
-import { openSnapshot, unlessMissing } from '../api/place.ts'
+import { openSnapshot, unlessMissing } from '../api/subtree.ts'
 import { readDump } from '../api/read-dump.ts'
 
 /** The current values of the keys that differ, by their revision. */
@@ -55,7 +55,7 @@ async function addFound (comparison: Comparison, url: string, onChanged: (item: 
   const send = await openStreamCall(url)
   await withProgress({ label: 'comparing', unit: 'keys', total: null }, async (update) => {
     let keys = 0
-    for (const place of comparison.topPlaces()) {
+    for (const place of comparison.topSubtrees()) {
       const snapshot = await unlessMissing(openSnapshot(send, place))
       if (snapshot === null) {
         for (const parent of parentsOf(place.tenant)) {

@@ -6,7 +6,7 @@ import { validateCollectionName, validateKey, validateTenantName } from '../../m
 import { isSealed } from '../../model/sealed/format.ts'
 import { nameOf, type Item, type Value } from '../api/item.ts'
 import type { Name } from '../api/pending-changes.ts'
-import type { PlaceName } from '../api/place.ts'
+import type { SubtreeName } from '../api/subtree.ts'
 import { warnOnce } from './warn-once.ts'
 
 interface Tenant {
@@ -152,7 +152,7 @@ export class Comparison {
   }
 
   /** Returns each wanted tenant that has no wanted ancestor, or its collection if nothing else in it is wanted. */
-  topPlaces (): PlaceName[] {
+  topSubtrees (): SubtreeName[] {
     const names = [...this.#tenants.keys()]
     const parents = new Set(names.flatMap(parentsOf))
     return names.filter((name) => !parentsOf(name).some((parent) => this.#tenants.has(parent))).map((tenant) => {

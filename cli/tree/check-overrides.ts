@@ -2,7 +2,7 @@ import type { Finding } from '../../presentation/value-faults.ts'
 import { nullIfRefused, openStreamCall } from '../api/call.ts'
 import type { Change } from '../api/change.ts'
 import type { Value } from '../api/item.ts'
-import { readPlace } from '../api/place.ts'
+import { readSubtree } from '../api/subtree.ts'
 import type { Target } from '../api/target.ts'
 import { findDroppedFields, isObject } from './dropped-fields.ts'
 import { isSameJson } from './tree.ts'
@@ -13,7 +13,7 @@ export async function checkOverrides (url: string, target: Target, values: Value
   if (objects.size === 0 || !target.tenant.includes('/')) return []
   const send = await openStreamCall(url)
   try {
-    for await (const { value } of readPlace(send, target)) {
+    for await (const { value } of readSubtree(send, target)) {
       const wanted = value && objects.get(value.key)
       if (wanted !== undefined && isSameJson(wanted, value!.data)) objects.delete(value!.key)
     }

@@ -11,7 +11,7 @@ import type { Change } from '../api/change.ts'
 import { readAncestors } from './read-ancestors.ts'
 import { emptyCollection, Tree } from './tree.ts'
 
-type Place = Pick<Finding, 'tenant' | 'collection' | 'key'>
+type KeyName = Pick<Finding, 'tenant' | 'collection' | 'key'>
 type Fields = Record<string, unknown>
 
 /** Limit for the names in one finding. */
@@ -35,21 +35,21 @@ export async function findDroppedFields (
   for (const change of changes) write(after, change)
   const written = groupBy(changes.filter(({ type }) => type === 'put'), idOf)
   const findings: Finding[] = []
-  for (const place of placesIn(after)) {
-    if (!collections.has(place.collection)) continue
-    const isWritten = written.has(idOf(place))
-    if (!isWritten && !current.has(place.tenant)) continue
-    const dropped = droppedAt(after, place)
-    const known = new Set(isWritten || dropped.length === 0 ? [] : droppedAt(before, place))
+  for (const name of keysIn(after)) {
+    if (!collections.has(name.collection)) continue
+    const isWritten = written.has(idOf(name))
+    if (!isWritten && !current.has(name.tenant)) continue
+    const dropped = droppedAt(after, name)
+    const known = new Set(isWritten || dropped.length === 0 ? [] : droppedAt(before, name))
     const fields = dropped.filter((field) => !known.has(field))
     if (fields.length === 0) continue
     const type = isWritten ? 'dropped-fields' : 'hidden-fields'
-    findings.push({ type, ...place, detail: shortList(fields), fields: fields.slice(0, fieldsMax) })
+    findings.push({ type, ...name, detail: shortList(fields), fields: fields.slice(0, fieldsMax) })
   }
   return findings
 }
 
-function idOf ({ tenant, collection, key }: Partial<Place>): string {
+function idOf ({ tenant, collection, key }: Partial<KeyName>): string {
   return JSON.stringify([tenant, collection, key])
 }
 
@@ -79,7 +79,7 @@ function write (tree: Tree, { type, tenant, collection, key, data, ring, shared 
   if (type === 'delete') content.values.delete(key!)
 }
 
-function * placesIn (tree: Tree): Generator<Place> {
+function * keysIn (tree: Tree): Generator<KeyName> {
   for (const [tenant, collections] of tree) {
     for (const [collection, { values }] of collections) {
       for (const key of values.keys()) yield { tenant, collection, key }
@@ -87,7 +87,7 @@ function * placesIn (tree: Tree): Generator<Place> {
   }
 }
 
-function droppedAt (tree: Tree, { tenant, collection, key }: Place): string[] {
+function droppedAt (tree: Tree, { tenant, collection, key }: KeyName): string[] {
   const own = tree.get(tenant)?.get(collection)?.values.get(key)?.data
   if (!isObject(own)) return []
   for (let owner = parentOf(tenant); owner !== ''; owner = parentOf(owner)) {

@@ -20,7 +20,7 @@ export type Members = Map<string, Buffer>
 /** JSON texts by a description of their place, such as `the value of "port"`. */
 type Facts = Map<string, Buffer>
 
-interface Place {
+interface FileRole {
   tenant: string
   /** Undefined for a file `_tenant`. */
   collection?: string
@@ -36,26 +36,26 @@ export class OldFile {
   readonly content: Buffer
   /** Null if the file is invalid. */
   readonly members: Members | null
-  readonly #place: Place
+  readonly #role: FileRole
 
-  constructor (path: string, content: Buffer, members: Members | null, place: Place) {
+  constructor (path: string, content: Buffer, members: Members | null, role: FileRole) {
     this.path = path
     this.content = content
     this.members = members
-    this.#place = place
+    this.#role = role
   }
 
-  static async read (path: string, place: Place): Promise<OldFile> {
+  static async read (path: string, role: FileRole): Promise<OldFile> {
     // A pipe would block the command.
     if (!statSync(path).isFile()) throw new ExplainedError(escapeLine(`${path} is not a regular file. Remove or hide it.`))
     const content = readFileSync(path)
     const members = await membersOf(content, path)
-    return new OldFile(path, content, await keysOf(members, path, place) === null ? null : members, place)
+    return new OldFile(path, content, await keysOf(members, path, role) === null ? null : members, role)
   }
 
   /** Returns the values as the cluster would store them, or null if the file is invalid. */
   readKeys (): Promise<Members | null> {
-    return keysOf(this.members, this.path, this.#place)
+    return keysOf(this.members, this.path, this.#role)
   }
 
   /** Returns false for an invalid file, unless it has only comments, and for a file whose syntax tree is too large. */
@@ -88,7 +88,7 @@ export class OldFile {
     forget(await this.#factsOf(remaining))
     const copy = facts.size > 0 ? gitCopyOf(this.path) : null
     if (copy !== null) forget(await this.#factsOf(await membersOf(copy, this.path)))
-    const { tenant, collection } = this.#place
+    const { tenant, collection } = this.#role
     const query = new URLSearchParams(collection === undefined ? {} : { collection })
     for (let count = 0; facts.size > 0 && count < historyPagesMax; count++) {
       const answer = await send('GET', `${tenantPath(tenant)}/history?${query}`).catch(nullIfRefused)
@@ -110,8 +110,8 @@ export class OldFile {
 
   async #factsOf (members: Members | null): Promise<Facts> {
     const facts: Facts = new Map(members === null ? [] : [[existence, yes]])
-    for (const [field, json] of await keysOf(members, this.path, this.#place) ?? []) {
-      if (this.#place.collection !== undefined) {
+    for (const [field, json] of await keysOf(members, this.path, this.#role) ?? []) {
+      if (this.#role.collection !== undefined) {
         facts.set(keyFact(field), json)
       } else if (field === 'schemas') {
         for (const [name, schemas] of splitMembers(json) ?? []) {
@@ -132,7 +132,7 @@ export async function membersOf (content: Buffer, path: string): Promise<Members
   return await toMembers(content, formatOf(path)!, path, { warn: () => {} }).catch(nullIfInvalid)
 }
 
-async function keysOf (members: Members | null, path: string, { isMerged }: Place): Promise<Members | null> {
+async function keysOf (members: Members | null, path: string, { isMerged }: FileRole): Promise<Members | null> {
   return members !== null && isMerged === true ? await keysOfFields(members, path).catch(nullIfInvalid) : members
 }
 

@@ -4,6 +4,7 @@ import { ExplainedError } from '../../lib/explained-error.ts'
 import { parentOf } from '../../model/names.ts'
 import { isSealed } from '../../model/sealed/format.ts'
 import { renderChange, type Change } from '../api/change.ts'
+import type { Target } from '../api/target.ts'
 import { isTemporary } from '../terminal/expiry.ts'
 import { emptyCollection, isSameJson, type Collection, type Tree } from './tree.ts'
 
@@ -51,7 +52,6 @@ interface PlanOptions {
 }
 
 type Findings = Omit<Plan, 'id' | 'held'>
-type Place = { tenant: string, collection: string }
 
 /**
  * Returns the changes that make the cluster equal to a folder. Sends nothing.
@@ -119,14 +119,14 @@ export function isRemoval ({ type, schema, shared }: Change): boolean {
 }
 
 function addWrites (
-  found: Findings, place: Place, wanted: Collection, current: Collection, { hold }: PlanOptions
+  found: Findings, target: Target, wanted: Collection, current: Collection, { hold }: PlanOptions
 ): void {
-  if (wanted.shared && !current.shared) found.changes.push({ type: 'collection-update', ...place, shared: true })
+  if (wanted.shared && !current.shared) found.changes.push({ type: 'collection-update', ...target, shared: true })
   for (const [pattern, schema] of wanted.schemas) {
     const before = current.schemas.get(pattern)
     if (before !== undefined) found.common++
     if (before === undefined || !isSameJson(before, schema)) {
-      found.changes.push({ type: 'collection-update', ...place, pattern, schema, before })
+      found.changes.push({ type: 'collection-update', ...target, pattern, schema, before })
     }
   }
   for (const { key, data } of wanted.values.values()) {
@@ -134,10 +134,10 @@ function addWrites (
     if (value !== undefined) found.common++
     const returnsToOther = value?.previousJson !== undefined && !isSameJson(Buffer.from(value.previousJson), data)
     const vanishes = hold !== undefined && value !== undefined && isTemporary(value) && value.previousJson === undefined
-    if (returnsToOther || vanishes) found.blocked.push({ type: 'put', ...place, key, data })
-    else if (value !== undefined && isTemporary(value)) found.skipped.push({ ...place, key })
+    if (returnsToOther || vanishes) found.blocked.push({ type: 'put', ...target, key, data })
+    else if (value !== undefined && isTemporary(value)) found.skipped.push({ ...target, key })
     else if (value !== undefined && isSameJson(value.data, data)) found.unchanged++
-    else found.changes.push({ type: 'put', ...place, key, ifRevision: value?.revision ?? 0, data, before: value?.data })
+    else found.changes.push({ type: 'put', ...target, key, ifRevision: value?.revision ?? 0, data, before: value?.data })
   }
 }
 
@@ -163,15 +163,15 @@ function isEmpty ({ values, schemas, shared }: Collection): boolean {
   return values.size === 0 && schemas.size === 0 && !shared
 }
 
-function * deletionsIn (place: Place, wanted: Collection, current: Collection): Generator<PlannedChange> {
+function * deletionsIn (target: Target, wanted: Collection, current: Collection): Generator<PlannedChange> {
   for (const [key, value] of current.values) {
     if (wanted.values.has(key) || isTemporary(value)) continue
-    yield { type: 'delete', ...place, key, ifRevision: value.revision!, before: value.data }
+    yield { type: 'delete', ...target, key, ifRevision: value.revision!, before: value.data }
   }
   for (const [pattern, before] of current.schemas) {
-    if (!wanted.schemas.has(pattern)) yield { type: 'collection-update', ...place, pattern, schema: null, before }
+    if (!wanted.schemas.has(pattern)) yield { type: 'collection-update', ...target, pattern, schema: null, before }
   }
-  if (current.shared && !wanted.shared) yield { type: 'collection-update', ...place, shared: false }
+  if (current.shared && !wanted.shared) yield { type: 'collection-update', ...target, shared: false }
 }
 
 /** Finds the keys that the folder lacks, and whose permanent value will return. */

@@ -1,7 +1,7 @@
 import { parentOf } from '../../model/names.ts'
 import { nullIfRefused, type StreamCall } from '../api/call.ts'
 import { inheriting } from '../api/inheritance.ts'
-import { openSnapshot } from '../api/place.ts'
+import { openSnapshot } from '../api/subtree.ts'
 import { readDump } from '../api/read-dump.ts'
 import { Tree } from './tree.ts'
 

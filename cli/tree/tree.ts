@@ -1,7 +1,7 @@
 import { stringOr } from '../../model/json/json-text.ts'
 import type { StreamCall } from '../api/call.ts'
 import type { Value } from '../api/item.ts'
-import { readPlace, type Moment } from '../api/place.ts'
+import { readSubtree, type Moment } from '../api/subtree.ts'
 
 /** A tenant and its descendants by their full names, in a folder or in a cluster. Parents come first. */
 export class Tree extends Map<string, Collections> {
@@ -34,7 +34,7 @@ export function emptyCollection (): Collection {
 /** Reads a tenant of the cluster, at one revision. */
 export async function readTree (send: StreamCall, top: string, moment?: Moment): Promise<Tree> {
   const tree = new Tree()
-  for await (const { tenant, collection, value, ring, updates = [] } of readPlace(send, { tenant: top }, moment)) {
+  for await (const { tenant, collection, value, ring, updates = [] } of readSubtree(send, { tenant: top }, moment)) {
     if (collection === undefined) {
       tree.set(tenant, new Map())
       if (ring) tree.rings.add(tenant)

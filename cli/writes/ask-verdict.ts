@@ -20,7 +20,7 @@ export interface VerdictRequest {
   habits: Habit[] | undefined
 }
 
-/** Asks for the verdict on one write. If the node lacks the route, judges its lists of consumers. */
+/** Asks for the verdict on one write. If the node lacks the route, judges its consumer lists. */
 export class VerdictSource {
   readonly #call: Call
   /** The consumers that an older node has listed so far. */

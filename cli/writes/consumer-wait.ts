@@ -204,8 +204,8 @@ export class ConsumerWait {
 
     const { tenant, collection, otherValues } = this.#write
     if (otherValues === undefined) return null
-    const place = { tenant: this.#tenants.idOf(tenant), collection }
-    const key = await findReplaced(this.#send, place, otherValues)
+    const subtree = { tenant: this.#tenants.idOf(tenant), collection }
+    const key = await findReplaced(this.#send, subtree, otherValues)
     if (key === undefined) return null
     const reason = 'a later write or an expiry has replaced the imported key ' +
       `${JSON.stringify(key)} before the end of the wait.`

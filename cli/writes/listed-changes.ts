@@ -10,7 +10,7 @@ import { shownInPlan } from '../terminal/hide-secrets.ts'
 import { printWarning } from '../terminal/print-warning.ts'
 import { shellWord } from '../../lib/shell-word.ts'
 import { nameOf } from '../api/item.ts'
-import type { PlaceName } from '../api/place.ts'
+import type { SubtreeName } from '../api/subtree.ts'
 import { expiryNote, withNote, type Expiry } from '../terminal/expiry.ts'
 
 export { parseWithChanges } from '../api/parse-with-changes.ts'
@@ -105,9 +105,9 @@ export function printNotes (notes: Partial<PlanNotes>): void {
   for (const sentence of describeNotes(notes)) printWarning(sentence)
 }
 
-/** Returns true if the change creates the place itself. No revert can undo that. */
-export function createsPlace ({ type, tenant }: ListedChange, place: PlaceName): boolean {
-  if (place.collection !== undefined) return type === 'collection-create'
+/** Returns true if the change creates the subtree itself. No revert can undo that. */
+export function createsSubtree ({ type, tenant }: ListedChange, subtree: SubtreeName): boolean {
+  if (subtree.collection !== undefined) return type === 'collection-create'
   // A tenant can get another name, but not another parent.
-  return type === 'tenant-create' && tenant.split('/').length === place.tenant.split('/').length
+  return type === 'tenant-create' && tenant.split('/').length === subtree.tenant.split('/').length
 }

@@ -1,7 +1,7 @@
 import type { Consumer } from '../../model/consumer.ts'
 import type { StreamCall } from '../api/call.ts'
 import { inheriting } from '../api/inheritance.ts'
-import { readPlace, type PlaceName } from '../api/place.ts'
+import { readSubtree, type SubtreeName } from '../api/subtree.ts'
 import { isTemporary } from '../terminal/expiry.ts'
 
 /** The revision of each key. A deleted key has 0. */
@@ -76,18 +76,18 @@ export function reads ({ collections }: Consumer, collection: string | undefined
 
 /** Returns a key that a later write or an expiry has changed. */
 export async function findReplaced (
-  send: StreamCall, place: PlaceName, expected: KeyRevisions
+  send: StreamCall, subtree: SubtreeName, expected: KeyRevisions
 ): Promise<string | undefined> {
-  const values = await listValues(send, place)
+  const values = await listValues(send, subtree)
   const current = new Map(values.map(({ key, revision }) => [key, revision]))
   return [...expected].find(([key, revision]) => (current.get(key) ?? 0) !== revision)?.[0]
 }
 
-/** Lists the values of a place without their data. */
-export async function listValues (send: StreamCall, place: PlaceName): Promise<ListedValue[]> {
+/** Lists the values of a subtree without their data. */
+export async function listValues (send: StreamCall, subtree: SubtreeName): Promise<ListedValue[]> {
   const values: ListedValue[] = []
   let top: string | undefined
-  for await (const { tenant, collection, value } of readPlace(send, place)) {
+  for await (const { tenant, collection, value } of readSubtree(send, subtree)) {
     top ??= tenant
     if (value === undefined) continue
     values.push({

@@ -4,7 +4,7 @@ import { importChangesMax } from '../../model/import-limits.ts'
 import { openStreamCall } from '../api/call.ts'
 import type { Change } from '../api/change.ts'
 import type { Item } from '../api/item.ts'
-import { readPlace, type PlaceName } from '../api/place.ts'
+import { readSubtree, type SubtreeName } from '../api/subtree.ts'
 import type { Outcome, WriteMode } from '../api/write-plan.ts'
 import { confirm } from '../terminal/confirm.ts'
 import { printStaging } from '../terminal/staging.ts'
@@ -12,9 +12,9 @@ import { ChangeSender } from './change-sender.ts'
 
 /** Deletes a tenant or a collection with its content through a proposal or a rollout. */
 export async function submitDeletion (
-  place: PlaceName, options: { url: string, yes?: true }, mode: WriteMode
+  subtree: SubtreeName, options: { url: string, yes?: true }, mode: WriteMode
 ): Promise<Outcome> {
-  const changes = await listDeletions(options.url, place)
+  const changes = await listDeletions(options.url, subtree)
   const sender = new ChangeSender(options)
   if (!options.yes && !mode.propose) {
     printStaging(await sender.post(changes, { ...mode, dryRun: true }))
@@ -23,9 +23,9 @@ export async function submitDeletion (
   return await sender.submit(changes, mode)
 }
 
-async function listDeletions (url: string, place: PlaceName): Promise<Change[]> {
+async function listDeletions (url: string, subtree: SubtreeName): Promise<Change[]> {
   const changes: Change[] = []
-  for await (const item of readPlace(await openStreamCall(url), place)) {
+  for await (const item of readSubtree(await openStreamCall(url), subtree)) {
     changes.push(deletionOf(item))
     if (changes.length <= importChangesMax) continue
     throw new ExplainedError('nothing was deleted, ' +

@@ -8,7 +8,7 @@ import { openStreamCall } from '../../api/call.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { throwPathFailure } from '../../failures/path-failure.ts'
 import { momentOption } from '../../options/moment.ts'
-import type { Moment } from '../../api/place.ts'
+import type { Moment } from '../../api/subtree.ts'
 import { withProgress } from '../../terminal/progress.ts'
 
 interface Options {

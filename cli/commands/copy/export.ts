@@ -11,7 +11,7 @@ import type { Target } from '../../api/target.ts'
 import { writeFiles } from '../../files/write-files.ts'
 import { inheriting, isTopLevel, ownOption } from '../../api/inheritance.ts'
 import type { Value } from '../../api/item.ts'
-import { missingCollection, readPlace, type Moment } from '../../api/place.ts'
+import { missingCollection, readSubtree, type Moment } from '../../api/subtree.ts'
 import { PendingChanges } from '../../api/pending-changes.ts'
 import { isStandardOutput } from '../../files/standard-output.ts'
 import { callOf, openStreamCall } from '../../api/call.ts'
@@ -105,7 +105,7 @@ async function run (target: Target, path: string, options: Options, command: Com
   let [count, inherited, temporary] = [0, 0, 0]
   async function * values (update: (count: number) => void): AsyncGenerator<Value> {
     let exists = false
-    for await (const { value } of readPlace(inheriting(send, own ?? isTopLevel(target.tenant)), target, at)) {
+    for await (const { value } of readSubtree(inheriting(send, own ?? isTopLevel(target.tenant)), target, at)) {
       exists = true
       if (value === undefined) continue
       if (value.from !== undefined) inherited++

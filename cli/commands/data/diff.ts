@@ -6,9 +6,9 @@ import { describeDifference, type Difference } from '../../terminal/difference.t
 import { shownInPlan } from '../../terminal/hide-secrets.ts'
 import { inheriting, isTopLevel, ownOption } from '../../api/inheritance.ts'
 import {
-  findCurrentPlace, findPastPlace, findRenamed, identify, meaningsOf, readPlace, throwMissing,
-  type Moment, type Place, type PlaceName,
-} from '../../api/place.ts'
+  findCurrentSubtree, findPastSubtree, findRenamed, identify, meaningsOf, readSubtree, throwMissing,
+  type Moment, type Subtree, type SubtreeName,
+} from '../../api/subtree.ts'
 import { PendingChanges } from '../../api/pending-changes.ts'
 import { toJsonText } from '../../api/raw-json.ts'
 import { jsonPatch } from '../../terminal/value-differences.ts'
@@ -57,66 +57,67 @@ async function run (
   const pending = old === undefined || current === undefined ? await PendingChanges.list(url, false) : null
   const from = await findSide(call, send, first, old)
   let to = await findSide(call, send, second ?? first, current)
-  if (second === undefined && from.place !== null && to.place === null) {
-    to = await follow(call, send, from.place, current)
+  if (second === undefined && from.subtree !== null && to.subtree === null) {
+    to = await follow(call, send, from.subtree, current)
   }
-  // Two states of one place can be compared if it exists in one of them.
+  // Two states of one subtree can be compared if it exists in one of them.
   if (from.meaning === null && (second !== undefined || to.meaning === null)) throwMissing(first)
   if (to.meaning === null && second !== undefined) throwMissing(second)
   if (from.meaning && to.meaning && (from.meaning.collection === undefined) !== (to.meaning.collection === undefined)) {
     throw new ExplainedError(`${first} and ${second ?? first} cannot be compared: one is a tenant, and the other is a collection.`, 2)
   }
-  const read = ({ place }: Side, moment: Moment | undefined): Promise<Map<string, Entry>> => (
-    readEntries(place?.collection !== undefined && isTopLevel(place.tenant) ? plain : send, place, moment))
-  const differences = await compareChanged(send, [from.place, old], [to.place, current]) ??
+  const read = ({ subtree }: Side, moment: Moment | undefined): Promise<Map<string, Entry>> => (
+    readEntries(subtree?.collection !== undefined && isTopLevel(subtree.tenant) ? plain : send, subtree, moment))
+  const differences = await compareChanged(send, [from.subtree, old], [to.subtree, current]) ??
     compare(await read(from, old), await read(to, current))
   differences.sort((a, b) => a.name < b.name ? -1 : 1)
   if (json) stdout.write(`{"differences":[${differences.map(withPatch).map(toJsonText).join()}]}\n`)
   else for (const each of differences) stdout.write(describeDifference(shownInPlan(each), { isExact: true }))
-  const present = [old === undefined && from.place, current === undefined && to.place].flatMap((place) => place || [])
-  await pending?.warn(present.map((place) => (
-    { ...place, hasChildren: place.collection === undefined, inherits: !own })))
+  const present = [old === undefined && from.subtree, current === undefined && to.subtree]
+    .flatMap((subtree) => subtree || [])
+  await pending?.warn(present.map((subtree) => (
+    { ...subtree, hasChildren: subtree.collection === undefined, inherits: !own })))
   if (differences.length > 0) process.exitCode = 1
 }
 
 interface Side {
   /** The tenant or collection that the name refers to, now or in the selected state. */
-  meaning: PlaceName | null
-  /** Null if the place does not exist in the selected state. */
-  place: Place | null
+  meaning: SubtreeName | null
+  /** Null if the subtree does not exist in the selected state. */
+  subtree: Subtree | null
 }
 
 async function findSide (call: Call, send: StreamCall, name: string, moment: Moment | undefined): Promise<Side> {
-  const now = await findCurrentPlace(call, name, { collections: callOf(send) })
-  if (moment === undefined) return { meaning: now, place: now }
-  const place = await findPastPlace(send, now === null ? meaningsOf(name) : [now], moment)
-  return { meaning: now ?? place, place }
+  const now = await findCurrentSubtree(call, name, { collections: callOf(send) })
+  if (moment === undefined) return { meaning: now, subtree: now }
+  const subtree = await findPastSubtree(send, now === null ? meaningsOf(name) : [now], moment)
+  return { meaning: now ?? subtree, subtree }
 }
 
-/** Finds a place in another state after its tenant was renamed. */
-async function follow (call: Call, send: StreamCall, place: Place, moment: Moment | undefined): Promise<Side> {
-  const renamed = await findRenamed(call, place)
-  if (renamed === null) return { meaning: null, place: null }
-  const found = { ...place, tenant: renamed }
-  return { meaning: found, place: moment === undefined ? found : await findPastPlace(send, [found], moment) }
+/** Finds a subtree in another state after its tenant was renamed. */
+async function follow (call: Call, send: StreamCall, subtree: Subtree, moment: Moment | undefined): Promise<Side> {
+  const renamed = await findRenamed(call, subtree)
+  if (renamed === null) return { meaning: null, subtree: null }
+  const found = { ...subtree, tenant: renamed }
+  return { meaning: found, subtree: moment === undefined ? found : await findPastSubtree(send, [found], moment) }
 }
 
-type State = [place: Place | null, moment: Moment | undefined]
+type State = [subtree: Subtree | null, moment: Moment | undefined]
 
-/** Compares two states of one place, and reads only the keys that were written between them. Null if this fails. */
+/** Compares two states of one subtree, and reads only the keys that were written between them. Null if this fails. */
 async function compareChanged (
   send: StreamCall, [from, old]: State, [to, current]: State
 ): Promise<KeyDifference[] | null> {
   if (from === null || from.tenantId !== to?.tenantId || from.collection !== to.collection) return null
   if (old === undefined && current === undefined) return null
   // A name can refer to another tenant in the next request.
-  const place = { ...from, tenant: from.tenantId }
+  const subtree = { ...from, tenant: from.tenantId }
   try {
     const revisionAt = async (moment?: Moment): Promise<string> => (
-      String((await identify(send, place.tenant, moment)).revision))
+      String((await identify(send, subtree.tenant, moment)).revision))
     const [first, second] = [await revisionAt(old), await revisionAt(current)]
-    const before = await readEntries(send, place, { revision: first, comparedTo: second })
-    const after = await readEntries(send, place, { revision: second, comparedTo: first })
+    const before = await readEntries(send, subtree, { revision: first, comparedTo: second })
+    const after = await readEntries(send, subtree, { revision: second, comparedTo: first })
     // Different nodes can send the snapshots, and each one decides which collections it sends completely.
     const reduced = (entries: Map<string, Entry>): string => (
       [...entries].filter(([, { isChangedOnly }]) => isChangedOnly).map(([id]) => id).join())
@@ -143,7 +144,7 @@ function compare (old: Map<string, Entry>, current: Map<string, Entry>): KeyDiff
   for (const [id, { name, key, data }] of old) {
     if (!current.has(id)) differences.push({ name, key, type: 'removed', ...(data === null ? {} : { before: data, after: null }) })
   }
-  // The place itself has the empty name.
+  // The subtree itself has the empty name.
   return differences.filter(({ name }) => name !== '')
 }
 
@@ -157,20 +158,20 @@ interface Entry {
 }
 
 /**
- * Returns the values, collections and child tenants of a place, by id. Names are not unique, because a key can contain
- * slashes.
+ * Returns the values, collections and child tenants of a subtree, by id. Names are not unique, because a key can
+ * contain slashes.
  */
 async function readEntries (
-  send: StreamCall, place: Place | null, query?: Record<string, string>
+  send: StreamCall, subtree: Subtree | null, query?: Record<string, string>
 ): Promise<Map<string, Entry>> {
   const entries = new Map<string, Entry>()
-  if (place === null) return entries
+  if (subtree === null) return entries
   // An earlier state can contain an earlier name of the tenant.
   let top: string | undefined
-  for await (const { tenant, collection, value, isChangedOnly = false } of readPlace(send, place, query)) {
+  for await (const { tenant, collection, value, isChangedOnly = false } of readSubtree(send, subtree, query)) {
     top ??= tenant
     const child = tenant.slice(top.length + 1)
-    const parents = place.collection === undefined ? [child, collection] : []
+    const parents = subtree.collection === undefined ? [child, collection] : []
     const parts = [...parents, value?.key ?? ''].filter((part) => part !== undefined)
     const name = parts.filter((part, index) => part !== '' || index === parts.length - 1).join('/')
     const data = value === undefined ? null : new RawJson(value.data)

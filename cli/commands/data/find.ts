@@ -4,7 +4,7 @@ import { RawJson } from '../../../model/json/raw-json.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { inheriting, isTopLevel, ownOption } from '../../api/inheritance.ts'
-import { findPastPlace, findPlace, meaningsOf, readPlace, type Moment } from '../../api/place.ts'
+import { findPastSubtree, findSubtree, meaningsOf, readSubtree, type Moment } from '../../api/subtree.ts'
 import { toJsonText } from '../../api/raw-json.ts'
 import { placeArgument } from '../../options/arguments.ts'
 import { callOf, openStreamCall } from '../../api/call.ts'
@@ -33,13 +33,13 @@ async function run (
 ): Promise<void> {
   const send = await openStreamCall(url)
   const place = at === undefined
-    ? await findPlace(callOf(send), name, { collections: callOf(inheriting(send, own)) })
-    : await findPastPlace(inheriting(send, own), meaningsOf(name), at)
+    ? await findSubtree(callOf(send), name, { collections: callOf(inheriting(send, own)) })
+    : await findPastSubtree(inheriting(send, own), meaningsOf(name), at)
   if (place === null) throw new ExplainedError(`at that time, there was no tenant or collection ${name}.`)
   const wanted = text.toLowerCase()
   const found: Array<{ tenant: string, collection: string, key: string, data: RawJson }> = []
   let top: string | undefined
-  const items = readPlace(inheriting(send, own ?? isTopLevel(place.tenant)), place, at)
+  const items = readSubtree(inheriting(send, own ?? isTopLevel(place.tenant)), place, at)
   for await (const { tenant, collection, value } of items) {
     top ??= tenant
     if (value === undefined || (value.from !== undefined && tenant !== top)) continue

@@ -3,15 +3,15 @@ import { escapeLine } from '../../../lib/escape-controls.ts'
 import { patternCovers } from '../../../model/tenant-pattern.ts'
 import type { Caller } from '../../../presentation/responses.ts'
 import type { HistoryChange } from '../../api/history-pages.ts'
-import type { PlaceName } from '../../api/place.ts'
+import type { SubtreeName } from '../../api/subtree.ts'
 import { shellWord } from '../../../lib/shell-word.ts'
 import { tenantPath } from '../../api/paths.ts'
-import { createsPlace } from '../../writes/listed-changes.ts'
+import { createsSubtree } from '../../writes/listed-changes.ts'
 import type { DryRun, HistoryGuards } from './history-guards.ts'
 
 export interface HintOptions {
   caller: Caller
-  place: PlaceName
+  subtree: SubtreeName
   /** See `repeatedFlags`. */
   flags: string[] | null
   /** True if the node can undo the part of a write. */
@@ -34,7 +34,7 @@ const undosMax = 5
 /** Finds a command that takes back each write of a history. It must get all writes, newest first. */
 export class HistoryHints {
   readonly #options: HintOptions
-  /** The places that later writes have changed, with all places above them. */
+  /** The paths that later writes have changed, with all paths above them. */
   readonly #changed = new Set<string>()
   /** The tenants and collections that later writes have deleted or renamed. */
   readonly #gone = new Set<string>()
@@ -56,20 +56,20 @@ export class HistoryHints {
     const own = this.#undoCommand(changes)
     const series = undos ?? (own !== undefined && hint === `To undo this, run: ${own}\n` ? [own] : undefined)
     for (const change of changes) {
-      const places = placesOf(change)
-      this.#undos.delete(places.at(-1)!)
-      if (series !== undefined) this.#undos.set(places.at(-1)!, series)
-      for (const place of places) this.#changed.add(place)
-      if (change.type.endsWith('-delete')) this.#gone.add(places.at(-1)!)
+      const paths = pathsOf(change)
+      this.#undos.delete(paths.at(-1)!)
+      if (series !== undefined) this.#undos.set(paths.at(-1)!, series)
+      for (const path of paths) this.#changed.add(path)
+      if (change.type.endsWith('-delete')) this.#gone.add(paths.at(-1)!)
       if (change.type === 'tenant-rename') this.#gone.add(JSON.parse(change.data!.bytes.toString()).previous as string)
     }
     return hint ?? ''
   }
 
-  /** A revert needs a rollout or an emergency in a protected or frozen place, but a series of undos passes. */
+  /** A revert needs a rollout or an emergency in a protected or frozen subtree, but a series of undos passes. */
   #undosFor (changes: HistoryChange[]): string[] | undefined {
     const change = changes[0]!
-    const [later, own] = [this.#undos.get(placesOf(change).at(-1)!), this.#undoCommand(changes)]
+    const [later, own] = [this.#undos.get(pathsOf(change).at(-1)!), this.#undoCommand(changes)]
     // These two undos can lead to a value that was never in effect.
     if (change.before === undefined || change.undoneProposal !== undefined) return undefined
     if (later === undefined || own === undefined || later.length === undosMax || this.#isGone(change)) return undefined
@@ -108,7 +108,7 @@ export class HistoryHints {
   }
 
   #undoPart (changes: HistoryChange[]): Way | undefined {
-    const { place: { tenant, collection }, undoesParts } = this.#options
+    const { subtree: { tenant, collection }, undoesParts } = this.#options
     const own = changes.filter((change) => change.from === undefined && isConfiguration(change))
     if (!undoesParts || collection !== undefined || !this.#canUndo(own)) return undefined
     const { revision } = own.at(-1)!
@@ -123,14 +123,15 @@ export class HistoryHints {
 
   #canUndo (changes: HistoryChange[]): boolean {
     return changes.length > 0 && !changes.some((change) => (
-      createsPlace(change, this.#options.place) || this.#changed.has(placesOf(change).at(-1)!) || this.#isGone(change)))
+      createsSubtree(change, this.#options.subtree) ||
+      this.#changed.has(pathsOf(change).at(-1)!) || this.#isGone(change)))
   }
 
   /** An undo would fail or reach further, but one key can still return to its earlier value. */
   #revert ([change, ...others]: HistoryChange[]): Way | undefined {
     const { tenant, collection, key, from, previous } = change!
     if (others.length > 0 || key === undefined || from !== undefined || !isConfiguration(change!)) return undefined
-    if (this.#isGone(change!) || !`${tenant}/`.startsWith(`${this.#options.place.tenant}/`)) return undefined
+    if (this.#isGone(change!) || !`${tenant}/`.startsWith(`${this.#options.subtree.tenant}/`)) return undefined
     return {
       purpose: 'return to the value before this',
       tenants: [tenant],
@@ -142,7 +143,7 @@ export class HistoryHints {
   }
 
   #isGone (change: HistoryChange): boolean {
-    return placesOf(change).some((place) => this.#gone.has(place))
+    return pathsOf(change).some((path) => this.#gone.has(path))
   }
 
   async #line ({ purpose, tenants, words, names = [], path, body }: Way): Promise<string | undefined> {
@@ -192,8 +193,8 @@ function scopeOf ({ type, tenant, from = tenant }: HistoryChange): string {
   return type.startsWith('tenant-') ? tenant.split('/').slice(0, -1).join('/') || '*' : from
 }
 
-/** Returns texts for the place of a change and for all places above it, from the top. */
-function placesOf ({ type, tenant, collection, key }: HistoryChange): string[] {
+/** Returns texts for the path of a change and for all paths above it, from the top. */
+function pathsOf ({ type, tenant, collection, key }: HistoryChange): string[] {
   const tenants = tenant.split('/').map((_, at, segments) => segments.slice(0, at + 1).join('/'))
   if (collection === undefined) return tenants
   const inside = key ?? (type === 'collection-update' ? '' : undefined)

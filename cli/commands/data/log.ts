@@ -12,14 +12,14 @@ import { inLine, styled } from '../../terminal/guard.ts'
 import { describeReachedRollout } from '../../writes/reached-rollout-text.ts'
 import { shownAuthor } from '../../terminal/shown-author.ts'
 import { timeText } from '../../terminal/time.ts'
-import { findCurrentPlace, meaningsOf, throwMissing, unlessMissing, type Moment, type PlaceName } from '../../api/place.ts'
+import { findCurrentSubtree, meaningsOf, throwMissing, unlessMissing, type Moment, type SubtreeName } from '../../api/subtree.ts'
 import { readJson, toJsonText } from '../../api/raw-json.ts'
 import { nullIfRefused, openCall, openStreamCall, type StreamCall } from '../../api/call.ts'
 import { boundOf, describeMissing, type HistoryChange as Change, type HistoryPage as Page } from '../../api/history-pages.ts'
 import { ReviewRecords } from '../../api/review-records.ts'
 import { nameOf } from '../../api/item.ts'
 import { tenantPath } from '../../api/paths.ts'
-import { createsPlace, describePastChange, describePromotion, parseWithChanges } from '../../writes/listed-changes.ts'
+import { createsSubtree, describePastChange, describePromotion, parseWithChanges } from '../../writes/listed-changes.ts'
 import { HistoryGuards } from './history-guards.ts'
 import { HistoryHints } from './history-hints.ts'
 import { readRollouts } from './history-rollouts.ts'
@@ -46,18 +46,18 @@ const pageSizeMax = 100
 export async function printLog (name: string, options: Options): Promise<void> {
   const { url, limit, since, own = false, json } = options
   const send = await openStreamCall(url)
-  const current = await findCurrentPlace(await openCall(url), name)
-  for (const place of current === null ? meaningsOf(name) : [current]) {
-    const readPage = pageReader(send, place, options)
+  const current = await findCurrentSubtree(await openCall(url), name)
+  for (const subtree of current === null ? meaningsOf(name) : [current]) {
+    const readPage = pageReader(send, subtree, options)
     // Only the next change shows that a write is complete.
     const first = await unlessMissing(readPage(Math.min(limit + 1, pageSizeMax)))
     if (first === null) continue
-    const rollouts = since && await readRollouts(send, place, boundOf(since), own)
+    const rollouts = since && await readRollouts(send, subtree, boundOf(since), own)
     const writes = writesOf(readPage, first)
     let count = 0
     if (json) stdout.write(`{${rollouts === undefined ? '' : `"rollouts":${JSON.stringify(rollouts)},`}"writes":[`)
-    else stdout.write(rollouts?.map((rollout) => `${describeReachedRollout(rollout, place.tenant)}\n`).join('') ?? '')
-    for await (const text of json ? jsonTexts(writes) : texts(send, writes, place, options)) {
+    else stdout.write(rollouts?.map((rollout) => `${describeReachedRollout(rollout, subtree.tenant)}\n`).join('') ?? '')
+    for await (const text of json ? jsonTexts(writes) : texts(send, writes, subtree, options)) {
       stdout.write(`${count === 0 ? '' : json ? ',' : '\n'}${text}`)
       if (++count === limit) break
     }
@@ -78,15 +78,15 @@ async function * jsonTexts (writes: AsyncIterable<Change[]>): AsyncGenerator<str
 }
 
 async function * texts (
-  send: StreamCall, writes: AsyncIterable<Change[]>, place: PlaceName, options: Options
+  send: StreamCall, writes: AsyncIterable<Change[]>, subtree: SubtreeName, options: Options
 ): AsyncGenerator<string> {
-  const hints = isForScripts(options) ? null : await openHints(send, place, options)
+  const hints = isForScripts(options) ? null : await openHints(send, subtree, options)
   const records = new ReviewRecords(send)
   const rollouts = new Set<number | undefined>([undefined])
   for await (const changes of withoutAppliedStages(writes)) {
     const signed = signedChange(changes)
     const notes = [await records.describe(signed), originOf(changes)]
-    if (hints === null) notes.push(earlierState(changes, place))
+    if (hints === null) notes.push(earlierState(changes, subtree))
     const state = rollouts.has(signed.rollout) ? '' : await describeRollout(send, signed.rollout!)
     rollouts.add(signed.rollout)
     const listed = hints === null ? changes.map(({ inheritedFrom, ...change }) => change) : changes
@@ -94,14 +94,14 @@ async function * texts (
   }
 }
 
-async function openHints (send: StreamCall, place: PlaceName, { flags }: Options): Promise<HistoryHints> {
+async function openHints (send: StreamCall, subtree: SubtreeName, { flags }: Options): Promise<HistoryHints> {
   // The same release has added this route and the undo of a part.
-  const probe = readJson(send, `${tenantPath(place.tenant)}/rollouts?before=1`).catch(nullIfRefused)
+  const probe = readJson(send, `${tenantPath(subtree.tenant)}/rollouts?before=1`).catch(nullIfRefused)
   const [caller, guards, rollouts] = await Promise.all([readJson<Caller>(send, '/whoami'), HistoryGuards.read(send), probe])
-  return new HistoryHints({ caller, place, flags, guards, undoesParts: rollouts !== null })
+  return new HistoryHints({ caller, subtree, flags, guards, undoesParts: rollouts !== null })
 }
 
-function pageReader (send: StreamCall, { tenant, collection }: PlaceName, options: Options): PageReader {
+function pageReader (send: StreamCall, { tenant, collection }: SubtreeName, options: Options): PageReader {
   const { inherit, own, since } = options
   let inherits = inherit ?? (!isForScripts(options) && !own)
   return async function readPage (limit, before): Promise<Page> {
@@ -173,10 +173,10 @@ function originOf (changes: Change[]): string | undefined {
 }
 
 /** Returns the option of `revert` for the state before a write. Only scripts get it, because it is not a command. */
-function earlierState (changes: Change[], place: PlaceName): string | undefined {
+function earlierState (changes: Change[], subtree: SubtreeName): string | undefined {
   // A revert keeps the schemas, the overrides of rollouts and the values of ancestors.
   const own = changes.filter(({ from }) => from === undefined)
-  const isFinal = own.some((change) => createsPlace(change, place)) || own.every(isSchemaChange) || isStage(own)
+  const isFinal = own.some((change) => createsSubtree(change, subtree)) || own.every(isSchemaChange) || isStage(own)
   return isFinal ? undefined : `(undo: --at ${changes.at(-1)!.previous})`
 }
 

@@ -11,7 +11,7 @@ import { confirm } from '../../terminal/confirm.ts'
 import { inLine } from '../../terminal/guard.ts'
 import { inheriting } from '../../api/inheritance.ts'
 import { nameOf } from '../../api/item.ts'
-import { findCurrentPlace, findTenant, meaningsOf, throwMissing, type Place, type PlaceName } from '../../api/place.ts'
+import { findCurrentSubtree, findTenant, meaningsOf, throwMissing, type Subtree, type SubtreeName } from '../../api/subtree.ts'
 import { PendingChanges } from '../../api/pending-changes.ts'
 import { describeReach, readReach, withReach, type Reach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
@@ -43,8 +43,8 @@ interface Job {
   send: StreamCall
   /** The argument of the command. */
   sourceName: string
-  source: Place
-  target: Place
+  source: Subtree
+  target: Subtree
   /** Empty for all keys. */
   keys: string[]
   /** The line about the child tenants of the source, or an empty text. */
@@ -95,7 +95,7 @@ async function run (sourceName: string, targetName: string, keys: string[], opti
   const send = await openStreamCall(options.url)
   const call = callOf(send)
   const collections = callOf(inheriting(send))
-  const source = await findCurrentPlace(call, sourceName, { collections, isCollection: keys.length > 0 })
+  const source = await findCurrentSubtree(call, sourceName, { collections, isCollection: keys.length > 0 })
   if (source === null && keys.length === 0) throwMissing(sourceName)
   if (source === null) throw new ExplainedError(`there is no collection ${sourceName}. To promote keys, name their collection, such as acme/staging/config.`)
   const target = await findTarget(call, source, targetName)
@@ -187,17 +187,17 @@ async function report (job: Job, { promotion, reach }: Shown, mode: WriteMode): 
 
 /** Lists the values of the target whose keys a promotion covers. */
 async function listPromoted (
-  send: StreamCall, source: PlaceName, target: PlaceName, keys: string[]
+  send: StreamCall, source: SubtreeName, target: SubtreeName, keys: string[]
 ): Promise<ListedValue[]> {
-  const listOwn = async (place: PlaceName): Promise<ListedValue[]> => (
-    (await listValues(send, place)).filter(({ isInChild, isTemporary }) => !isInChild && !isTemporary))
+  const listOwn = async (subtree: SubtreeName): Promise<ListedValue[]> => (
+    (await listValues(send, subtree)).filter(({ isInChild, isTemporary }) => !isInChild && !isTemporary))
   const chosen = (await listOwn(source)).filter(({ key }) => keys.length === 0 || keys.includes(key))
   const names = new Set(chosen.map(({ collection, key }) => nameOf(collection, key)))
   return (await listOwn(target)).filter(({ collection, key }) => names.has(nameOf(collection, key)))
 }
 
 /** Returns the target tenant. The collection of the source need not exist in it. */
-async function findTarget (call: Call, source: Place, name: string): Promise<Place> {
+async function findTarget (call: Call, source: Subtree, name: string): Promise<Subtree> {
   const [, { tenant: parent, collection } = { tenant: '' }] = meaningsOf(name)
   const namesCollection = collection !== undefined && collection === source.collection
   const target = (namesCollection ? await findTenant(call, parent) : null) ?? await findTenant(call, name)
@@ -228,7 +228,7 @@ function explain (error: RejectedError): Error {
   }
 }
 
-function describeKept (promotion: Promotion, { tenant }: Place): string {
+function describeKept (promotion: Promotion, { tenant }: Subtree): string {
   const { excluded, excludedCount, sealed, sealedCount } = exclusionsOf(promotion)
   const { kept, keptCount, skipped, skippedCount } = promotion
   const line = (title: string, keys: Promotion['kept'], total: number): string => (
@@ -240,19 +240,19 @@ function describeKept (promotion: Promotion, { tenant }: Place): string {
 }
 
 /** Other commands include the child tenants, so the output says that they are left out. */
-async function describeChildren (call: Call, source: Place, target: Place): Promise<string> {
+async function describeChildren (call: Call, source: Subtree, target: Subtree): Promise<string> {
   if (source.collection !== undefined || target.tenant.startsWith(`${source.tenant}/`)) return ''
   const { names, hasMore } = await descendantsOf(call, source)
   return names.length === 0 ? '' : `${inLine(`Child tenants are not promoted: ${names.join(', ')}${hasMore ? ' and more' : ''}`)}\n`
 }
 
-async function descendantsOf (call: Call, { tenantId }: Place): Promise<{ names: string[], hasMore: boolean }> {
+async function descendantsOf (call: Call, { tenantId }: Subtree): Promise<{ names: string[], hasMore: boolean }> {
   const { tenants, next } = (await call<TenantPage>('GET', `/tenants?parent=${tenantId}&limit=${namesMax}`)).body
   return { names: tenants.map(({ name }) => name), hasMore: next !== null }
 }
 
-/** Returns the narrowest revert, because a revert also undoes the later changes of its place. */
-async function revertCommand (call: Call, target: Place, { changes, previous }: Result): Promise<string[]> {
+/** Returns the narrowest revert, because a revert also undoes the later changes of its subtree. */
+async function revertCommand (call: Call, target: Subtree, { changes, previous }: Result): Promise<string[]> {
   const { collection, key } = changes[0]!
   const isInCollection = changes.every((change) => change.collection === collection && change.key !== undefined)
   const tenant = target.tenant.startsWith('-') ? target.tenantId : target.tenant

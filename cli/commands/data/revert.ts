@@ -11,8 +11,8 @@ import { listValues, type ListedValue } from '../../writes/other-values.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import {
-  findPastPlace, findRenamed, findTenant, meaningsOf, unlessMissing, type Moment, type PlaceName,
-} from '../../api/place.ts'
+  findPastSubtree, findRenamed, findTenant, meaningsOf, unlessMissing, type Moment, type SubtreeName,
+} from '../../api/subtree.ts'
 import { PendingChanges } from '../../api/pending-changes.ts'
 import { describeReach, readReach, withReach, type Reach } from '../../api/reach.ts'
 import { messageOption } from '../../options/arguments.ts'
@@ -22,7 +22,7 @@ import { momentOption } from '../../options/moment.ts'
 import { nameOf } from '../../api/item.ts'
 import { tenantPath } from '../../api/paths.ts'
 import {
-  createsPlace, describeChange, earlierStateLine, parseWithChanges, printNotes, undoHint,
+  createsSubtree, describeChange, earlierStateLine, parseWithChanges, printNotes, undoHint,
 } from '../../writes/listed-changes.ts'
 import { postWrite, type SubmitOptions } from '../../api/post-write.ts'
 import { printStaging } from '../../terminal/staging.ts'
@@ -42,7 +42,7 @@ interface Options extends WaitOptions, SubmitOptions {
 }
 
 interface Result {
-  place: PlaceName
+  subtree: SubtreeName
   /** The response as JSON. */
   text: Buffer
   answer: Revert<RawJson>
@@ -83,15 +83,15 @@ async function run (name: string, key: string | undefined, options: Options): Pr
   const pending = await PendingChanges.list(url)
 
   async function post (fields: object, mode: WriteMode): Promise<Result> {
-    const result = await revertPlace(send, meanings, { ...request, ...fields }, mode)
+    const result = await revertSubtree(send, meanings, { ...request, ...fields }, mode)
     if (result === null) throw new ExplainedError(await explainMissing(call, send, name, meanings, at))
-    const { place, answer } = result
-    const hasChildren = children && place.collection === undefined
-    await pending.warn([{ ...place, key, hasChildren }], answer.changes, mode)
+    const { subtree, answer } = result
+    const hasChildren = children && subtree.collection === undefined
+    await pending.warn([{ ...subtree, key, hasChildren }], answer.changes, mode)
     return result
   }
 
-  async function listUnchanged (reverted: PlaceName): Promise<ListedValue[]> {
+  async function listUnchanged (reverted: SubtreeName): Promise<ListedValue[]> {
     // The revert can have deleted the collection.
     const values = await unlessMissing(listValues(send, reverted)) ?? []
     return values.filter((value) => (children || !value.isInChild) && (key === undefined || value.key === key))
@@ -99,8 +99,8 @@ async function run (name: string, key: string | undefined, options: Options): Pr
 
   async function report (result: Result, mode: WriteMode): Promise<Outcome> {
     await print(call, name, key, result, options, mode)
-    const { place, answer: { previous, revision } } = result
-    return { type: 'applied', write: { ...place, previous, revision, listUnchanged } }
+    const { subtree, answer: { previous, revision } } = result
+    return { type: 'applied', write: { ...subtree, previous, revision, listUnchanged } }
   }
 
   await sendWrite({
@@ -120,15 +120,15 @@ async function run (name: string, key: string | undefined, options: Options): Pr
 
 /** Shows the result of a dry run, and submits its changes as a proposal or a rollout. */
 async function submit (
-  send: StreamCall, { place, answer }: Result, request: object, options: Options, mode: WriteMode
+  send: StreamCall, { subtree, answer }: Result, request: object, options: Options, mode: WriteMode
 ): Promise<Outcome> {
   const { changes, from, plan } = answer
   printChanges(answer, await readReach(options.url, changes), options, mode)
   const asks = stdin.isTTY && !options.yes && !options.propose && changes.some(isDeletion)
   printStaging(answer)
   if (asks) await confirm(`This deletes ${deletionsText(changes)}. Continue?`, 'the revert')
-  const planned = { ...request, collection: place.collection, at: undefined, revision: from, plan }
-  return await submitPreviewed(send, `${tenantPath(place.tenant)}/revert`, planned, mode)
+  const planned = { ...request, collection: subtree.collection, at: undefined, revision: from, plan }
+  return await submitPreviewed(send, `${tenantPath(subtree.tenant)}/revert`, planned, mode)
 }
 
 async function print (
@@ -162,14 +162,14 @@ function printChanges (answer: Result['answer'], reach: Reach, { at }: Options, 
     `To take it back too, run: changewell undo ${answer.from}`)
 }
 
-/** Tries each meaning of the name, because a deleted place cannot be looked up first. Returns null if none existed. */
-async function revertPlace (
-  send: StreamCall, meanings: PlaceName[], request: object, options: SubmitOptions
+/** Tries each meaning of the name, because a deleted subtree cannot be looked up. Returns null if none existed. */
+async function revertSubtree (
+  send: StreamCall, meanings: SubtreeName[], request: object, options: SubmitOptions
 ): Promise<Result | null> {
-  for (const place of meanings) {
-    const content = JSON.stringify({ ...request, collection: place.collection })
-    const text = await unlessMissing(postWrite(send, `${tenantPath(place.tenant)}/revert`, content, options))
-    if (text !== null) return { place, text, answer: parseWithChanges(text) }
+  for (const subtree of meanings) {
+    const content = JSON.stringify({ ...request, collection: subtree.collection })
+    const text = await unlessMissing(postWrite(send, `${tenantPath(subtree.tenant)}/revert`, content, options))
+    if (text !== null) return { subtree, text, answer: parseWithChanges(text) }
   }
   return null
 }
@@ -196,9 +196,9 @@ async function revertAfterQuestion (
 }
 
 async function explainMissing (
-  call: Call, send: StreamCall, name: string, meanings: PlaceName[], at: Moment
+  call: Call, send: StreamCall, name: string, meanings: SubtreeName[], at: Moment
 ): Promise<string> {
-  const past = await findPastPlace(send, meanings, at)
+  const past = await findPastSubtree(send, meanings, at)
   if (past === null) return `at that time, there was no ${meanings.some(({ collection }) => collection === undefined) ? 'tenant or ' : ''}collection ${name}.`
   const renamed = await findRenamed(call, past)
   if (renamed !== null) return `the tenant ${past.tenant} was renamed to ${renamed}. Use its current name.`
@@ -207,17 +207,17 @@ async function explainMissing (
 
 /** Returns the command that restores the earlier state, or null if the same command with another `--at` does. */
 async function otherCommand (
-  call: Call, name: string, key: string | undefined, { place, answer }: Result
+  call: Call, name: string, key: string | undefined, { subtree, answer }: Result
 ): Promise<string[] | null> {
   const first = answer.changes[0]!
   // An id has no depth. A tenant that is created again gets a new id.
-  const isId = first.type === 'tenant-create' && isDecimal(place.tenant)
-  if (isId ? await findRenamed(call, { ...place, tenantId: place.tenant }).catch(() => '') === null : createsPlace(first, place)) {
+  const isId = first.type === 'tenant-create' && isDecimal(subtree.tenant)
+  if (isId ? await findRenamed(call, { ...subtree, tenantId: subtree.tenant }).catch(() => '') === null : createsSubtree(first, subtree)) {
     return [first.collection === undefined ? 'tenants' : 'collections', 'delete', nameOf(first.tenant, first.collection?.replaceAll('/', '%2F'))]
   }
   // At the previous revision, the name can refer to a newer tenant instead of the collection.
   const find = (tenant: string): ReturnType<typeof findTenant> => findTenant(call, tenant).catch(() => null)
-  const isAmbiguous = place.collection !== undefined && key === undefined && await find(name) !== null
-  const parent = isAmbiguous ? await find(place.tenant) : null
-  return parent === null ? null : ['revert', parent.tenantId + name.slice(place.tenant.length), '--at', String(answer.previous)]
+  const isAmbiguous = subtree.collection !== undefined && key === undefined && await find(name) !== null
+  const parent = isAmbiguous ? await find(subtree.tenant) : null
+  return parent === null ? null : ['revert', parent.tenantId + name.slice(subtree.tenant.length), '--at', String(answer.previous)]
 }

@@ -15,7 +15,7 @@ import type { Change } from '../../api/change.ts'
 import { inheriting, isTopLevel } from '../../api/inheritance.ts'
 import { explainOldNode } from '../../api/old-node.ts'
 import { tenantPath } from '../../api/paths.ts'
-import { readPlace } from '../../api/place.ts'
+import { readSubtree } from '../../api/subtree.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { publicPartOf, readPublicKey } from '../../sealing/key-files.ts'
@@ -121,7 +121,7 @@ async function readSealed (url: string, top: string, inherits = false): Promise<
   const sealed: Change[] = []
   try {
     const send = inheriting(await openStreamCall(url), !inherits || isTopLevel(top))
-    for await (const { tenant, collection, value } of readPlace(send, { tenant: top })) {
+    for await (const { tenant, collection, value } of readSubtree(send, { tenant: top })) {
       if (value === undefined || !isSealed(value.data)) continue
       const { from = tenant, key, data } = value
       sealed.push({ type: 'put', tenant: from, collection: collection!, key, data: Buffer.from(data) })

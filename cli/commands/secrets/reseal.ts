@@ -6,8 +6,8 @@ import { isSealed, isSealedFor, readEnvelope, shownValue } from '../../../model/
 import type { PrivateKey, Recipient } from '../../../model/sealed/recipient.ts'
 import { callOf, openStreamCall } from '../../api/call.ts'
 import type { Change } from '../../api/change.ts'
-import { nameOf } from '../../api/item.ts'
-import { findPlace, readPlace, type PlaceName } from '../../api/place.ts'
+import { nameOf, type Item } from '../../api/item.ts'
+import { findSubtree, readSubtree, type SubtreeName } from '../../api/subtree.ts'
 import { messageOption, placeArgument } from '../../options/arguments.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { warnAboutValues } from '../../sealing/check-values.ts'
@@ -58,19 +58,19 @@ Examples:
 async function run (name: string, options: Options): Promise<void> {
   const keys = await Promise.all(options.unseal.map(readPrivateKey))
   const send = await openStreamCall(options.url)
-  const place = await findPlace(callOf(send), name)
-  const plan = await planChanges(readPlace(send, place), keys, options)
+  const subtree = await findSubtree(callOf(send), name)
+  const plan = await planChanges(readSubtree(send, subtree), keys, options)
   const { changes, temporary } = plan
-  if (changes.length > 0) await warnAboutValues(options.url, changes, [place])
-  const step = (mode: WriteMode): Promise<Outcome> => write(place, plan, { ...options, ...mode })
-  await sendWrite({ tenants: [place.tenant], preview: step, write: step, submit: step }, options)
+  if (changes.length > 0) await warnAboutValues(options.url, changes, [subtree])
+  const step = (mode: WriteMode): Promise<Outcome> => write(subtree, plan, { ...options, ...mode })
+  await sendWrite({ tenants: [subtree.tenant], preview: step, write: step, submit: step }, options)
   if (temporary.length === 0) return
   throw new ExplainedError(`these keys keep other recipients, because they expire or have a lease: ${temporary.join(', ')}. ` +
     'Run the command again when their values have ended.')
 }
 
 async function write (
-  place: PlaceName, { changes, unchanged }: Plan, options: WriteMode & Pick<Options, 'url' | 'message'>
+  subtree: SubtreeName, { changes, unchanged }: Plan, options: WriteMode & Pick<Options, 'url' | 'message'>
 ): Promise<Outcome> {
   const written = await writeAtomically(options.url, changes, options).catch((error: unknown) => {
     if (!(error instanceof NotAtomicError)) throw error
@@ -85,11 +85,11 @@ async function write (
   if (written === null) output.write(`Nothing was written. ${count(unchanged, 'sealed value')} had the current recipients.\n`)
   else if (options.dryRun) output.write('Nothing was written.\n')
   else output.write(`Sealed ${count(changes.length, 'value')} again. ${undoHint(written.revision)}\n`)
-  return { type: 'applied', write: { ...place, ...written } }
+  return { type: 'applied', write: { ...subtree, ...written } }
 }
 
 /** @throws ExplainedError with all values that cannot be opened */
-async function planChanges (items: ReturnType<typeof readPlace>, keys: PrivateKey[], options: Options): Promise<Plan> {
+async function planChanges (items: AsyncIterable<Item>, keys: PrivateKey[], options: Options): Promise<Plan> {
   const plan: Plan = { changes: [], unchanged: 0, temporary: [] }
   const faults = new FaultList()
   const byTenant = new Map<string, Recipient[]>()

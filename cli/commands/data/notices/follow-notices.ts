@@ -3,7 +3,7 @@ import { callOf, openStreamCall, RejectedError } from '../../../api/call.ts'
 import { follow, type Position, type Step } from '../../../api/follow.ts'
 import { inheriting } from '../../../api/inheritance.ts'
 import { patientReader } from '../../../api/patient-reader.ts'
-import { findPlace } from '../../../api/place.ts'
+import { findSubtree } from '../../../api/subtree.ts'
 import type { SavedPosition } from '../../../files/position-file.ts'
 import { BriefMode, type BriefMemory } from './brief-mode.ts'
 import { eventNotice } from './event-notice.ts'
@@ -46,7 +46,7 @@ export async function * followNotices (
 
 async function findWatched (urls: string, name: string, inherits: boolean | undefined): Promise<Watched> {
   const send = await openStreamCall(urls)
-  const place = await findPlace(callOf(send), name, { collections: callOf(inheriting(send, inherits === false)) })
+  const place = await findSubtree(callOf(send), name, { collections: callOf(inheriting(send, inherits === false)) })
   return { ...place, inherits: inherits ?? place.collection !== undefined, read: patientReader(urls) }
 }
 

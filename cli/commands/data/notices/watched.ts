@@ -1,9 +1,9 @@
 import type { PatientReader } from '../../../api/patient-reader.ts'
-import type { Place } from '../../../api/place.ts'
+import type { Subtree } from '../../../api/subtree.ts'
 import type { Get } from '../../../api/tenant-rollouts.ts'
 
 /** The tenant or collection of `watch --writes`. */
-export interface Watched extends Place {
+export interface Watched extends Subtree {
   /** True for the values that the tenant inherits, instead of its descendants. */
   inherits: boolean
   read: PatientReader

@@ -8,7 +8,7 @@ import { reviewOf } from '../../../../model/proposal-record.ts'
 import { nullIfRefused } from '../../../api/call.ts'
 import { isTopLevel } from '../../../api/inheritance.ts'
 import { keyPath, tenantPath } from '../../../api/paths.ts'
-import type { Place } from '../../../api/place.ts'
+import type { Subtree } from '../../../api/subtree.ts'
 import { findReachedRollouts } from '../../../api/tenant-rollouts.ts'
 import { withNote } from '../../../terminal/expiry.ts'
 import { reviewText, type UndoneKind } from '../../../terminal/review-text.ts'
@@ -39,7 +39,7 @@ export async function writeNotice (watched: Watched, write: FeedWrite): Promise<
 
 /** Describes the part of an earlier write that has reached a tenant. Returns null if the history lacks it. */
 export async function pastWriteNotice (
-  watched: Watched, { tenant, tenantId }: Place, revision: number
+  watched: Watched, { tenant, tenantId }: Subtree, revision: number
 ): Promise<Notice | null> {
   const path = `${tenantPath(tenantId)}/history?inherit=true&consistency=linearizable&before=${revision + 1}&limit=${changesMax}`
   const body = await watched.read(path).catch(nullIfRefused)

@@ -13,14 +13,14 @@ import { printWarning } from '../terminal/print-warning.ts'
 import { lacksParameter } from './old-node.ts'
 
 /** A tenant with its child tenants, or a collection. */
-export interface PlaceName {
+export interface SubtreeName {
   /** Name of the tenant. */
   tenant: string
   /** Undefined for a tenant. */
   collection?: string | undefined
 }
 
-export interface Place extends PlaceName {
+export interface Subtree extends SubtreeName {
   /** Id of the tenant, which does not change when the tenant is renamed. */
   tenantId: string
 }
@@ -37,8 +37,8 @@ interface FindOptions {
  *
  * @throws ExplainedError if neither exists
  */
-export async function findPlace (call: Call, name: string, options: FindOptions = {}): Promise<Place> {
-  return await findCurrentPlace(call, name, options) ?? throwMissing(name)
+export async function findSubtree (call: Call, name: string, options: FindOptions = {}): Promise<Subtree> {
+  return await findCurrentSubtree(call, name, options) ?? throwMissing(name)
 }
 
 export function throwMissing (name: string): never {
@@ -68,16 +68,16 @@ export async function warnIfTenant (call: Call, target: Target): Promise<void> {
 }
 
 /** Returns what a name can mean, in order of precedence: a tenant, and a collection in the parent of this tenant. */
-export function meaningsOf (name: string): PlaceName[] {
+export function meaningsOf (name: string): SubtreeName[] {
   const slash = name.lastIndexOf('/')
   const collection = name.slice(slash + 1).replaceAll('%2F', '/')
   return [{ tenant: name }, ...slash > 0 ? [{ tenant: name.slice(0, slash), collection }] : []]
 }
 
-/** Like `findPlace`, but returns null if the place does not exist. */
-export async function findCurrentPlace (
+/** Like `findSubtree`, but returns null if the subtree does not exist. */
+export async function findCurrentSubtree (
   call: Call, name: string, { collections = call, isCollection = false }: FindOptions = {}
-): Promise<Place | null> {
+): Promise<Subtree | null> {
   for (const meaning of meaningsOf(name).slice(isCollection ? 1 : 0)) {
     const found = await findTenant(call, meaning.tenant)
     if (found === null) continue
@@ -89,11 +89,13 @@ export async function findCurrentPlace (
 }
 
 /**
- * Finds a place in an earlier state. The node decides which tenant a name refers to.
+ * Finds a subtree in an earlier state. The node decides which tenant a name refers to.
  *
  * @param meanings the first one that existed is returned
  */
-export async function findPastPlace (send: StreamCall, meanings: PlaceName[], moment: Moment): Promise<Place | null> {
+export async function findPastSubtree (
+  send: StreamCall, meanings: SubtreeName[], moment: Moment
+): Promise<Subtree | null> {
   for (const { tenant, collection } of meanings) {
     const { tenantId } = await unlessMissing(identify(send, tenant, moment)) ?? {}
     if (tenantId === undefined) continue
@@ -120,8 +122,8 @@ export async function identify (
   throwMissing(tenant)
 }
 
-/** Returns the current name of the tenant of an earlier place, or null if the tenant is deleted or hidden. */
-export async function findRenamed (call: Call, { tenantId }: Place): Promise<string | null> {
+/** Returns the current name of the tenant of an earlier subtree, or null if the tenant is deleted or hidden. */
+export async function findRenamed (call: Call, { tenantId }: Subtree): Promise<string | null> {
   const found = await findTenant(call, tenantId).catch((error: unknown) => {
     // A caller with limited permissions also gets this response for a deleted tenant.
     if (error instanceof RejectedError && [401, 403].includes(error.problem.status!)) return null
@@ -131,7 +133,7 @@ export async function findRenamed (call: Call, { tenantId }: Place): Promise<str
 }
 
 /** Finds a current tenant by its name or id. */
-export async function findTenant (call: Call, name: string): Promise<Place | null> {
+export async function findTenant (call: Call, name: string): Promise<Subtree | null> {
   const answer = await unlessMissing(call('GET', tenantPath(name)))
   if (answer === null) return null
   const tenant = answer.body as Tenant
@@ -147,12 +149,12 @@ export async function unlessMissing<Answer> (answer: Promise<Answer>): Promise<A
 }
 
 /**
- * Requests a snapshot that contains a place. A node of an earlier release sends the whole tenant of a collection.
+ * Requests a snapshot that contains a subtree. A node of an earlier release sends the whole tenant of a collection.
  *
  * @param query more parameters of the request
  */
 export async function openSnapshot (
-  send: StreamCall, { tenant, collection }: PlaceName, query: Record<string, string> = {}
+  send: StreamCall, { tenant, collection }: SubtreeName, query: Record<string, string> = {}
 ): Promise<Readable> {
   const path = `/snapshot?${new URLSearchParams({ tenant, ...query })}`
   if (collection === undefined) return (await send('GET', path)).body
@@ -164,15 +166,15 @@ export async function openSnapshot (
 }
 
 /**
- * Reads the data of a place, at one revision.
+ * Reads the data of a subtree, at one revision.
  *
  * @param query can select an earlier state
  */
-export async function * readPlace (
-  send: StreamCall, place: PlaceName, query: Record<string, string> = {}
+export async function * readSubtree (
+  send: StreamCall, subtree: SubtreeName, query: Record<string, string> = {}
 ): AsyncGenerator<Item> {
-  const { collection } = place
-  const body = await openSnapshot(send, place, query)
+  const { collection } = subtree
+  const body = await openSnapshot(send, subtree, query)
   try {
     // An earlier state can contain an earlier name of the tenant.
     let top: string | undefined
