@@ -4,7 +4,8 @@ import t from 'tap'
 import { project } from '../support/project.ts'
 
 const read = (path: string): string => readFileSync(join(project, path), 'utf8')
-const namesIn = (text: string, pattern: RegExp): string[] => [...new Set([...text.matchAll(pattern)].map(([, name]) => name!))]
+const namesIn = (text: string, pattern: RegExp): string[] => (
+  [...new Set([...text.matchAll(pattern)].map(([, name]) => name!))])
 
 const page = read('docs/internals/rollouts.md')
 const diagram = page.split('```')[1]!
