@@ -1,6 +1,6 @@
 import type { AccessChange } from './access.ts'
 import { Problem } from './problem.ts'
-import { isTrialStage, type Rollout } from './rollout.ts'
+import { isTrialStage, type Rollout } from './rollout-record.ts'
 import type { Operation, CommandDraft, WriteDraft } from './types.ts'
 
 /*

@@ -9,7 +9,7 @@ import { commitFields, type CommitFields } from './commit.ts'
 import type { Compare, ExpectedCollection, ExpectedTenantName, Operation } from './operation.ts'
 import type { Person } from './person.ts'
 import type { ProblemCode } from './problem.ts'
-import type { PauseCause, Rollout } from './rollout.ts'
+import type { PauseCause, Rollout } from './rollout-record.ts'
 
 export type { Review } from './access.ts'
 

@@ -1,7 +1,7 @@
 /* Protections and freezes restrict the writes that change effective values. See docs/internals/proposals.md. */
 import { Problem } from './problem.ts'
 import type { Party } from './proposal-record.ts'
-import { ownLabelOf, type Stage, type StageRequest } from './rollout.ts'
+import { ownLabelOf, type Stage, type StageRequest } from './rollout-record.ts'
 import { percentOf } from './trial.ts'
 
 /** Follows a rename. After a deletion, it stands for a new tenant with the same name. */

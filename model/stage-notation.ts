@@ -1,5 +1,5 @@
 /* The notation of stages for people: `5%:10m,25%:30m:errors`. */
-import { rolloutLimits, type StageRequest } from './rollout.ts'
+import { rolloutLimits, type StageRequest } from './rollout-record.ts'
 
 /** The largest unit comes first. */
 const unitSeconds = { d: 86_400, h: 3600, m: 60, s: 1 }

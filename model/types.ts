@@ -6,7 +6,7 @@ import type {
 import type { OperationPlace, ProblemCode, Problems } from './problem.ts'
 import type { ProposalStep } from './proposal-record.ts'
 import type { Freeze, GuardChange, Protection } from './protection.ts'
-import type { DefaultStages, HealthCheck } from './rollout.ts'
+import type { DefaultStages, HealthCheck } from './rollout-record.ts'
 
 /** The types of commands and stored data. */
 

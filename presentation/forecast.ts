@@ -1,6 +1,6 @@
 /* Says how a rollout would run. Readers choose the names of programs, so callers must show all texts as plain text. */
 import { countText, numberText } from '../lib/amounts.ts'
-import type { StageRequest } from '../model/rollout.ts'
+import type { StageRequest } from '../model/rollout-record.ts'
 import type { UntriedCause } from '../model/trial.ts'
 import type { Forecast } from './responses.ts'
 import { programText } from './rollout-progress.ts'

@@ -2,7 +2,7 @@ import { buffer } from 'node:stream/consumers'
 import type { Submitted } from '../../presentation/responses.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import { jsonWith } from '../../model/json/raw-json.ts'
-import type { StageRequest } from '../../model/rollout.ts'
+import type { StageRequest } from '../../model/rollout-record.ts'
 import { RejectedError, type StreamCall } from './call.ts'
 import { explainMissingProposals } from './old-node.ts'
 

@@ -1,6 +1,6 @@
 import { shellWord } from '../../lib/shell-word.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
-import type { StageRequest } from '../../model/rollout.ts'
+import type { StageRequest } from '../../model/rollout-record.ts'
 import type { Violations } from '../../model/schema-violation.ts'
 import { authorText } from '../../presentation/author-text.ts'
 import { stagesText } from '../../model/stage-notation.ts'

@@ -1,6 +1,6 @@
 import { stderr, stdout } from 'node:process'
 import { InvalidArgumentError, Option, type Command } from 'commander'
-import type { StageRequest } from '../../model/rollout.ts'
+import type { StageRequest } from '../../model/rollout-record.ts'
 import { parseStages } from '../../model/stage-notation.ts'
 import { isSubmission, type SubmitOptions } from '../api/post-write.ts'
 import type { WriteMode } from '../api/write-plan.ts'

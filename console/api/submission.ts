@@ -1,6 +1,6 @@
 /** The choice between a direct write, a proposal and a rollout. Imports, promotions, reverts and undos share it. */
 import type { Import, Submitted } from '../../presentation/responses.ts'
-import type { StageRequest } from '../../model/rollout.ts'
+import type { StageRequest } from '../../model/rollout-record.ts'
 import { ApiError, call } from './call.ts'
 import type { Role } from './caller.ts'
 

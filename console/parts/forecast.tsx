@@ -1,4 +1,4 @@
-import type { StageRequest } from '../../model/rollout.ts'
+import type { StageRequest } from '../../model/rollout-record.ts'
 import { describeForecast } from '../../presentation/forecast.ts'
 import type { Forecast as Facts } from '../../presentation/responses.ts'
 import { Warnings } from './notice.tsx'

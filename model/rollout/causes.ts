@@ -4,7 +4,7 @@
  */
 import type { ProblemCode } from '../problem.ts'
 import type { NewEvent, ProposalRecord } from '../proposal-record.ts'
-import type { PauseCause } from '../rollout.ts'
+import type { PauseCause } from '../rollout-record.ts'
 
 const earlierPauses: Array<[RegExp, PauseCause]> = [
   [/^the list of consumers/, 'incomplete-list'],

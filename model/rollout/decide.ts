@@ -3,7 +3,7 @@
  * in plugins/rollouts collects the facts, and carries out the action.
  */
 import type { ProposalRecord } from '../proposal-record.ts'
-import { currentStageOf, rolloutLimits, type Retry } from '../rollout.ts'
+import { currentStageOf, rolloutLimits, type Retry } from '../rollout-record.ts'
 import type { Habit, Verdict } from '../verdict/types.ts'
 import type { Watch } from '../verdict/watch.ts'
 import { errorCodeOf, pauseCauseOf } from './causes.ts'

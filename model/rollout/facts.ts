@@ -1,7 +1,7 @@
 /* The facts that the leader collects in one look at a rollout. */
 import type { NewEvent } from '../proposal-record.ts'
 import type { Freeze } from '../protection.ts'
-import type { Retry, Rollout, Stage } from '../rollout.ts'
+import type { Retry, Rollout, Stage } from '../rollout-record.ts'
 import type { Habit, Verdict } from '../verdict/types.ts'
 import type { Wave } from './waves.ts'
 

@@ -1,4 +1,4 @@
-import type { Stage } from '../rollout.ts'
+import type { Stage } from '../rollout-record.ts'
 
 /**
  * `failed` aborts a rollout, and `unknown` pauses it. Readers of the tenant see the reason, but not

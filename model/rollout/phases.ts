@@ -1,7 +1,7 @@
 /* Names the situation of a running rollout. docs/internals/rollouts.md has the diagram. */
 import { proposalLimits, type NewEvent, type ProposalRecord } from '../proposal-record.ts'
 import { freezeText } from '../protection.ts'
-import { currentStageOf, labelOf } from '../rollout.ts'
+import { currentStageOf, labelOf } from '../rollout-record.ts'
 import type { Verdict } from '../verdict/types.ts'
 import type { Advance, Judged, LookFacts, Setback } from './facts.ts'
 import type { HealthLog } from './health-log.ts'

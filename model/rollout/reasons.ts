@@ -4,7 +4,7 @@ import { escapeLine } from '../../lib/escape-controls.ts'
 import { consumerName } from '../consumer.ts'
 import { isWithin } from '../names.ts'
 import { proposalLimits, type NewEvent, type ProposalRecord } from '../proposal-record.ts'
-import type { PauseCause } from '../rollout.ts'
+import type { PauseCause } from '../rollout-record.ts'
 import type { Verdict } from '../verdict/types.ts'
 
 export type Pause = NewEvent & { type: 'paused', pauseCause: PauseCause }

@@ -1,5 +1,7 @@
 import type { ProposalRecord } from '../proposal-record.ts'
-import { currentStageOf, isTrialStage, labelOf, type Rollout, type Stage } from '../rollout.ts'
+import {
+  currentStageOf, isTrialStage, labelOf, type Rollout, type Stage,
+} from '../rollout-record.ts'
 import { Watch, type Timing } from '../verdict/watch.ts'
 import type { LookFacts } from './facts.ts'
 import { HealthLog } from './health-log.ts'

@@ -2,7 +2,7 @@
 import type { NewEvent, ProposalRecord, Transition } from '../proposal-record.ts'
 import {
   currentStageOf, labelOf, withCurrentStage, withoutTrial, type Retry, type Rollout, type Stage,
-} from '../rollout.ts'
+} from '../rollout-record.ts'
 import type { Trial } from '../trial.ts'
 import type { Watch } from '../verdict/watch.ts'
 import type { Action } from './decide.ts'

@@ -1,5 +1,5 @@
 /* The order in which the processes get a trial. */
-import { watchSecondsOf, type StageRequest } from '../rollout.ts'
+import { watchSecondsOf, type StageRequest } from '../rollout-record.ts'
 
 /** One program. */
 export interface Size {

@@ -7,7 +7,7 @@ import {
   approvalOf, proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord, type ProposalState,
   type Transition,
 } from '../../model/proposal-record.ts'
-import { withoutTrial } from '../../model/rollout.ts'
+import { withoutTrial } from '../../model/rollout-record.ts'
 import type { AccessCheck, WriteDraft } from '../../model/types.ts'
 import { findInheritedConflict, findProposalConflict } from '../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'

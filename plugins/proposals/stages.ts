@@ -8,7 +8,7 @@ import { proposalLimits, type ProposalContent, type ProposalRecord, type Propose
 import {
   isStageOf, isTrialStage, ownLabelOf, rolloutLimits, watchSecondsOf, withoutRings, type Rollout, type Stage,
   type StageRequest,
-} from '../../model/rollout.ts'
+} from '../../model/rollout-record.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
 import { isMistypedPercent, percentOf } from '../../model/trial.ts'
 import type { Compare, Operation } from '../../model/types.ts'

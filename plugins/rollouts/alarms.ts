@@ -1,5 +1,5 @@
 import { isRolling, type ProposalRecord } from '../../model/proposal-record.ts'
-import type { Stage } from '../../model/rollout.ts'
+import type { Stage } from '../../model/rollout-record.ts'
 import { reasonOf } from '../../model/rollout/reasons.ts'
 import { trialPartOf } from '../../model/trial.ts'
 import { rejectionText } from '../../model/verdict/texts.ts'

@@ -1,7 +1,7 @@
 import type { ConsumerList } from '../../model/consumer.ts'
 import type { Problem } from '../../model/problem.ts'
 import type { ProposalRecord } from '../../model/proposal-record.ts'
-import type { HealthCheck, HealthTarget } from '../../model/rollout.ts'
+import type { HealthCheck, HealthTarget } from '../../model/rollout-record.ts'
 import type { HealthResult } from '../../model/rollout/health-log.ts'
 import type { Verdict } from '../../model/verdict/types.ts'
 import type { ConsumerQuery, VerdictQuery } from '../consumers/inquiries.ts'

@@ -1,5 +1,5 @@
 import { isRolling, isWatched, type ProposalRecord } from '../../model/proposal-record.ts'
-import { currentStageOf } from '../../model/rollout.ts'
+import { currentStageOf } from '../../model/rollout-record.ts'
 import { Rounds } from '../proposals/rounds.ts'
 import type { RolloutContext } from './context.ts'
 import { LastWriteRun } from './last-write.ts'

@@ -3,7 +3,7 @@ import { get as httpGet, type IncomingMessage } from 'node:http'
 import { get as httpsGet } from 'node:https'
 import { withDeadline } from '../../discovery/deadline.ts'
 import { serialLookupWithoutTimeout } from '../../discovery/names.ts'
-import type { HealthCheck, HealthTarget } from '../../model/rollout.ts'
+import type { HealthCheck, HealthTarget } from '../../model/rollout-record.ts'
 import type { HealthResult } from '../../model/rollout/health-log.ts'
 import { healthRequests, PlaceholderError, type HealthRequest } from './health-urls.ts'
 

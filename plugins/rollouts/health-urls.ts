@@ -3,7 +3,7 @@
  * and the request carries an administrator's credentials. So these names are allowed only in places
  * where they can be escaped.
  */
-import type { HealthCheck, HealthTarget } from '../../model/rollout.ts'
+import type { HealthCheck, HealthTarget } from '../../model/rollout-record.ts'
 
 type Template = Pick<HealthCheck, 'url' | 'type'>
 type Names = Record<'ring' | 'tenant' | 'name', string> & Record<'instances' | 'hosts', string[]>

@@ -1,7 +1,7 @@
 import type { ProblemCode } from '../../model/problem.ts'
 import { writeOf, type ProposalRecord, type Transition } from '../../model/proposal-record.ts'
 import { noReach, type GuardReach } from '../../model/protection.ts'
-import type { Rollout } from '../../model/rollout.ts'
+import type { Rollout } from '../../model/rollout-record.ts'
 import { decideLastWrite, type LastWriteVerdicts } from '../../model/rollout/decide.ts'
 import { shortText } from '../../model/rollout/reasons.ts'
 import type { WriteDraft } from '../../model/types.ts'

@@ -1,6 +1,8 @@
 /* Plans the action `advance`: how a rollout continues before, between and after its stages. */
 import type { NewEvent, ProposalContent, ProposalRecord } from '../../model/proposal-record.ts'
-import { hasStarted, isTrialStage, labelOf, withoutRings, type Stage } from '../../model/rollout.ts'
+import {
+  hasStarted, isTrialStage, labelOf, withoutRings, type Stage,
+} from '../../model/rollout-record.ts'
 import type { Advance } from '../../model/rollout/facts.ts'
 import { pauseFor, type Pause } from '../../model/rollout/reasons.ts'
 import type { Database } from '../../storage/database/database.ts'

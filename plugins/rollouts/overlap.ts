@@ -1,6 +1,6 @@
 /* Relates a rollout to the others that run at the same time. */
 import { isRolling, type ProposalEvent, type ProposalRecord } from '../../model/proposal-record.ts'
-import { hasStarted, labelOf, type Stage } from '../../model/rollout.ts'
+import { hasStarted, labelOf, type Stage } from '../../model/rollout-record.ts'
 import type { Database } from '../../storage/database/database.ts'
 import type { Proposals } from '../../storage/rows/proposals.ts'
 import { areRelated } from '../writes/related.ts'

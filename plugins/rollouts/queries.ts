@@ -1,6 +1,6 @@
 /* Asks for the verdict on the writes of a rollout. */
 import type { ProposalEvent, ProposalRecord } from '../../model/proposal-record.ts'
-import { hasStarted, isTrialStage, labelOf, type Stage } from '../../model/rollout.ts'
+import { hasStarted, isTrialStage, labelOf, type Stage } from '../../model/rollout-record.ts'
 import type { Catalog } from '../../storage/rows/catalog.ts'
 import { scopeOf, type VerdictQuery } from '../consumers/inquiries.ts'
 

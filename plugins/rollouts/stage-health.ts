@@ -1,4 +1,4 @@
-import type { Stage } from '../../model/rollout.ts'
+import type { Stage } from '../../model/rollout-record.ts'
 import type { HealthResult } from '../../model/rollout/health-log.ts'
 import type { Audience } from './audiences/audience.ts'
 import type { RolloutContext } from './context.ts'

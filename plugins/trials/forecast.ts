@@ -3,7 +3,7 @@ import type { FastifyRequest } from 'fastify'
 import { groupBy } from '../../lib/group-by.ts'
 import { isWithin } from '../../model/names.ts'
 import type { ProposalContent } from '../../model/proposal-record.ts'
-import { watchSecondsOf, type Rollout, type Stage } from '../../model/rollout.ts'
+import { watchSecondsOf, type Rollout, type Stage } from '../../model/rollout-record.ts'
 import {
   partsOf, programsListedMax, type InstanceState, type UntriedCause,
 } from '../../model/trial.ts'

@@ -1,5 +1,5 @@
 import { groupBy } from '../../lib/group-by.ts'
-import { isStageOf, type Retry, type Stage } from '../../model/rollout.ts'
+import { isStageOf, type Retry, type Stage } from '../../model/rollout-record.ts'
 import type { Setback } from '../../model/rollout/facts.ts'
 import { partsOf, trialLimits, trialPartOf, type Trial } from '../../model/trial.ts'
 import { judge } from '../../model/verdict/judge.ts'

@@ -1,5 +1,5 @@
 import type { AuditRecord } from '../../model/access.ts'
-import type { HealthCheck } from '../../model/rollout.ts'
+import type { HealthCheck } from '../../model/rollout-record.ts'
 import type { Settings, Webhook } from '../../model/types.ts'
 import type { NodeRecord } from './nodes.ts'
 

@@ -3,7 +3,7 @@ import {
   isRolling, type Creation, type NewEvent, type ProposalEvent, type ProposalRecord, type ProposalStep, type Update,
 } from '../../model/proposal-record.ts'
 import { refusalOf, type GuardReach } from '../../model/protection.ts'
-import type { Rollout } from '../../model/rollout.ts'
+import type { Rollout } from '../../model/rollout-record.ts'
 import type { Operation, OperationResult, WriteCommand } from '../../model/types.ts'
 import { collectionNames } from '../rows/catalog.ts'
 import { ownerOfProposal, proposalContentKey } from '../rows/proposals.ts'

@@ -1,6 +1,6 @@
 import { test } from 'tap'
 import type { NewEvent, ProposalRecord } from '../../model/proposal-record.ts'
-import type { PauseCause } from '../../model/rollout.ts'
+import type { PauseCause } from '../../model/rollout-record.ts'
 import { pauseCauseOf } from '../../model/rollout/causes.ts'
 import { stepWrite } from '../../plugins/proposals/step-writes.ts'
 import { matches } from '../support/matches.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { get, type ClientRequest } from 'node:http'
 import { createInterface } from 'node:readline'
-import type { StageRequest } from '../../model/rollout.ts'
+import type { StageRequest } from '../../model/rollout-record.ts'
 import type { TestNode } from '../support/node.ts'
 import { waitFor } from '../support/wait-for.ts'
 

@@ -1,5 +1,5 @@
 import t from 'tap'
-import type { HealthCheck } from '../../model/rollout.ts'
+import type { HealthCheck } from '../../model/rollout-record.ts'
 import { callHealthCheck } from '../../plugins/rollouts/health-check.ts'
 import { namesInstances } from '../../plugins/rollouts/health-urls.ts'
 import { healthRequests } from '../../plugins/rollouts/health-urls.ts'

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import type { StageRequest } from '../../model/rollout.ts'
+import type { StageRequest } from '../../model/rollout-record.ts'
 import type { TestNode } from '../support/node.ts'
 import { waitFor } from '../support/wait-for.ts'
 

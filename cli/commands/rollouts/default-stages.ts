@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import type { Settings, Tenant } from '../../../presentation/responses.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import type { DefaultStages, StageRequest } from '../../../model/rollout.ts'
+import type { DefaultStages, StageRequest } from '../../../model/rollout-record.ts'
 import { isMistypedPercent, percentOf } from '../../../model/trial.ts'
 import { stagesText } from '../../../model/stage-notation.ts'
 import { openCall, type Call } from '../../api/call.ts'

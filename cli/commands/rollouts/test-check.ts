@@ -1,7 +1,7 @@
 import { stderr } from 'node:process'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import type { HealthCheck } from '../../../model/rollout.ts'
+import type { HealthCheck } from '../../../model/rollout-record.ts'
 import type { HealthCheckTest } from '../../../presentation/responses.ts'
 import { callOnce } from '../../api/call.ts'
 import { lacksRoute, oldNodeTexts } from '../../api/old-node.ts'

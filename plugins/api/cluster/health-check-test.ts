@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { Static, TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../../lib/schema-type.ts'
-import type { HealthCheck, HealthTarget } from '../../../model/rollout.ts'
+import type { HealthCheck, HealthTarget } from '../../../model/rollout-record.ts'
 import { problems } from '../../http/route-schemas.ts'
 import { ask, noResult, type Answer } from '../../rollouts/health-check.ts'
 import { healthRequests, PlaceholderError } from '../../rollouts/health-urls.ts'

@@ -1,6 +1,6 @@
 import { validateReference } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
-import type { HealthCheck } from '../../../model/rollout.ts'
+import type { HealthCheck } from '../../../model/rollout-record.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import type { Settings } from '../../../model/types.ts'
 import { checkFault } from '../../http/checks.ts'

@@ -5,7 +5,7 @@ import { jsonWith } from '../../../model/json/raw-json.ts'
 import {
   approvalOf, isWatched, writeOf, type ProposalContent, type ProposalEvent, type ProposalRecord,
 } from '../../../model/proposal-record.ts'
-import type { Stage } from '../../../model/rollout.ts'
+import type { Stage } from '../../../model/rollout-record.ts'
 import { Slices } from '../../../lib/pacing/slices.ts'
 import { referenceTo } from '../../http/references.ts'
 import { pauseCauseOf } from '../../../model/rollout/causes.ts'

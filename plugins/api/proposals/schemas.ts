@@ -1,5 +1,5 @@
 import { proposalEventTypes, proposalLimits, proposalStates } from '../../../model/proposal-record.ts'
-import { pauseCauses, rolloutLimits, stageStates, type PauseCause } from '../../../model/rollout.ts'
+import { pauseCauses, rolloutLimits, stageStates, type PauseCause } from '../../../model/rollout-record.ts'
 import { instanceStates, programsListedMax, untriedCauses } from '../../../model/trial.ts'
 import { verdictResults } from '../../../model/verdict/types.ts'
 import { Type } from '../../../lib/schema-type.ts'

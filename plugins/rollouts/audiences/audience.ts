@@ -2,7 +2,7 @@ import { groupBy } from '../../../lib/group-by.ts'
 import type { ProposalContent } from '../../../model/proposal-record.ts'
 import {
   ownLabelOf, type HealthCheck, type HealthTarget, type Stage,
-} from '../../../model/rollout.ts'
+} from '../../../model/rollout-record.ts'
 import type { Advance, Judged, Setback } from '../../../model/rollout/facts.ts'
 import type { Pause } from '../../../model/rollout/reasons.ts'
 import type { Instance } from '../../../model/verdict/types.ts'

@@ -1,5 +1,5 @@
 import type { ProposalRecord } from '../../../model/proposal-record.ts'
-import { currentStageOf, isTrialStage, type Stage } from '../../../model/rollout.ts'
+import { currentStageOf, isTrialStage, type Stage } from '../../../model/rollout-record.ts'
 import type { LookFacts } from '../../../model/rollout/facts.ts'
 import { endsStage } from '../../../model/rollout/phases.ts'
 import type { Timing } from '../../../model/verdict/watch.ts'

@@ -1,7 +1,7 @@
 import { gapsOf, type ConsumerList } from '../../../model/consumer.ts'
 import { isWithin } from '../../../model/names.ts'
 import type { ProposalContent, ProposalRecord } from '../../../model/proposal-record.ts'
-import type { HealthCheck, HealthTarget, Stage } from '../../../model/rollout.ts'
+import type { HealthCheck, HealthTarget, Stage } from '../../../model/rollout-record.ts'
 import type { Judged, Setback } from '../../../model/rollout/facts.ts'
 import { endsStage } from '../../../model/rollout/phases.ts'
 import { pauseForGaps, type Pause } from '../../../model/rollout/reasons.ts'

@@ -3,7 +3,7 @@ import { isWithin, parentOf } from '../../../model/names.ts'
 import type { ProposalRecord } from '../../../model/proposal-record.ts'
 import {
   currentStageOf, isTrialStage, withCurrentStage, type HealthTarget, type Rollout, type Stage,
-} from '../../../model/rollout.ts'
+} from '../../../model/rollout-record.ts'
 import type { Advance, Judged, Setback } from '../../../model/rollout/facts.ts'
 import { pauseFor, pauseForGaps, type Pause } from '../../../model/rollout/reasons.ts'
 import type { Timing } from '../../../model/verdict/watch.ts'

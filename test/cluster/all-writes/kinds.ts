@@ -9,7 +9,7 @@ import {
   type ProposalRecord, type ProposalStep, type Update,
 } from '../../../model/proposal-record.ts'
 import { guardActions } from '../../../model/protection.ts'
-import { stageStates, type Rollout, type Stage } from '../../../model/rollout.ts'
+import { stageStates, type Rollout, type Stage } from '../../../model/rollout-record.ts'
 import {
   changeTypes, type Operation, type Settings, type SettingsCommand, type SingleCommand, type WriteCommand,
 } from '../../../model/types.ts'

@@ -1,5 +1,5 @@
 import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
-import { hasStarted, type StageRequest } from '../../../model/rollout.ts'
+import { hasStarted, type StageRequest } from '../../../model/rollout-record.ts'
 import { refusedParts } from '../../../model/trial.ts'
 import type { Command, CommandDraft, Operation, Outcome } from '../../../model/types.ts'
 import { Inquiries, type VerdictQuery } from '../../../plugins/consumers/inquiries.ts'

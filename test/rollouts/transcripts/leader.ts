@@ -1,7 +1,7 @@
 import { setImmediate as turn } from 'node:timers/promises'
 import { Problem, type ProblemCode } from '../../../model/problem.ts'
 import type { Update } from '../../../model/proposal-record.ts'
-import type { HealthTarget } from '../../../model/rollout.ts'
+import type { HealthTarget } from '../../../model/rollout-record.ts'
 import type { Command, CommandDraft, Outcome, WriteDraft } from '../../../model/types.ts'
 import type { Scope } from '../../../plugins/consumers/inquiries.ts'
 import { RolloutDriver } from '../../../plugins/rollouts/driver.ts'

@@ -1,7 +1,7 @@
 import { encodeCollectionUpdate } from '../../../model/collection-update.ts'
 import { isRolling, isWatched, type ProposalRecord } from '../../../model/proposal-record.ts'
 import type { GuardChange } from '../../../model/protection.ts'
-import { withoutTrial, type HealthCheck } from '../../../model/rollout.ts'
+import { withoutTrial, type HealthCheck } from '../../../model/rollout-record.ts'
 import type { CommandDraft, Operation } from '../../../model/types.ts'
 import type { End } from '../../../model/verdict/types.ts'
 import type { WantedStage } from '../../../plugins/proposals/stages.ts'

@@ -1,5 +1,5 @@
 import type { Update } from '../../../model/proposal-record.ts'
-import type { Rollout, Stage } from '../../../model/rollout.ts'
+import type { Rollout, Stage } from '../../../model/rollout-record.ts'
 import type { WriteDraft } from '../../../model/types.ts'
 import type { LeaderContext } from '../../../plugins/proposals/keeper.ts'
 

@@ -1,6 +1,6 @@
 import { decodeCommand } from '../../../model/command.ts'
 import type { Update } from '../../../model/proposal-record.ts'
-import type { Rollout } from '../../../model/rollout.ts'
+import type { Rollout } from '../../../model/rollout-record.ts'
 import type { Outcome } from '../../../model/types.ts'
 import { entryTypes, type Entry } from '../../../plugins/raft/core/index.ts'
 import type { ApplyRequest } from '../../../plugins/raft/runtime/driver.ts'

@@ -1,5 +1,5 @@
 import type { Update } from '../../../model/proposal-record.ts'
-import type { Rollout } from '../../../model/rollout.ts'
+import type { Rollout } from '../../../model/rollout-record.ts'
 import type { Trial } from '../../../model/trial.ts'
 import type { Outcome } from '../../../model/types.ts'
 import type { ApplyRequest } from '../../../plugins/raft/runtime/driver.ts'

@@ -1,5 +1,5 @@
 import { Problem } from '../../../model/problem.ts'
-import { withoutTrial } from '../../../model/rollout.ts'
+import { withoutTrial } from '../../../model/rollout-record.ts'
 import type { Command, CommandDraft, Operation, WriteDraft } from '../../../model/types.ts'
 import { abortWrite, conditionalWrite, finalWrite, stepWrite } from '../../../plugins/proposals/step-writes.ts'
 import { planOverrides } from '../../../plugins/proposals/stages.ts'

@@ -1,4 +1,4 @@
-import type { StageRequest } from '../../../model/rollout.ts'
+import type { StageRequest } from '../../../model/rollout-record.ts'
 import type { Operation, WriteDraft } from '../../../model/types.ts'
 import { planRollout } from '../../../plugins/proposals/stages.ts'
 import type { Database } from '../../../storage/database/database.ts'

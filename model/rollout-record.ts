@@ -1,4 +1,4 @@
-/* A rollout is a proposal with stages. See docs/internals/proposals.md. */
+/* The stored part of a rollout, which is a proposal with stages. Its rules are in model/rollout. */
 import type { Trial } from './trial.ts'
 import type { Habit, Verdict } from './verdict/types.ts'
 
