@@ -6,8 +6,8 @@ import { isWithin, parentOf } from '../../model/names.ts'
 import { Problem } from '../../model/problem.ts'
 import { proposalLimits, type ProposalContent, type ProposalRecord, type ProposedChange } from '../../model/proposal-record.ts'
 import {
-  isStageOf, isTrialStage, ownLabelOf, rolloutLimits, watchSecondsOf, withoutRings, type Rollout, type Stage,
-  type StageRequest,
+  isStageOf, isTrialStage, labelOf, ownLabelOf, rolloutLimits, watchSecondsOf, withoutRings, type Rollout,
+  type Stage, type StageRequest,
 } from '../../model/rollout-record.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
 import { isMistypedPercent, percentOf } from '../../model/trial.ts'
@@ -51,26 +51,28 @@ export async function planRollout (
  * @throws Problem INVALID_FIELD
  */
 export function checkStages (database: Database, requests: StageRequest[]): void {
-  for (const [at, { ring }] of requests.entries()) {
+  const labels = requests.map(labelOf)
+  for (const [at, label] of labels.entries()) {
     checkStage(database, requests, at)
-    checkPercent(ring, at)
-    if (ring.includes('/')) throw invalid(`/${at}/ring`, 'must be only the last segment of the name of a ring')
+    checkPercent(label, at)
+    if (label.includes('/')) throw invalid(`/${at}/ring`, 'must be only the last segment of the name of a ring')
   }
-  assertRising(requests.map(({ ring }) => percentOf(ring)))
+  assertRising(labels.map((label) => percentOf(label)))
 }
 
 function checkStage ({ settings }: Database, requests: StageRequest[], at: number): void {
-  const { ring, check } = requests[at]!
-  if (requests.findIndex((other) => other.ring === ring) < at) throw invalid(`/${at}/ring`, 'is already the ring of an earlier stage')
+  const { check } = requests[at]!
+  const labels = requests.map(labelOf)
+  if (labels.indexOf(labels[at]!) < at) throw invalid(`/${at}/ring`, 'is already the ring of an earlier stage')
   if (check !== undefined && settings.healthChecks?.some(({ name }) => name === check) !== true) {
     throw invalid(`/${at}/check`, `names a health check that does not exist. An administrator can register it with: changewell checks set ${check} URL`)
   }
 }
 
-function checkPercent (ring: string, at: number): void {
-  const percent = percentOf(ring) ?? 1
+function checkPercent (label: string, at: number): void {
+  const percent = percentOf(label) ?? 1
   if (percent === 0 || percent > 100) throw invalid(`/${at}/ring`, 'must be a percentage above 0% and up to 100%')
-  if (isMistypedPercent(ring)) throw invalid(`/${at}/ring`, 'is neither a ring nor a percentage. Write a percentage as 5%, and separate stages with commas')
+  if (isMistypedPercent(label)) throw invalid(`/${at}/ring`, 'is neither a ring nor a percentage. Write a percentage as 5%, and separate stages with commas')
 }
 
 function assertRising (percents: Array<number | undefined>): void {
@@ -80,19 +82,19 @@ function assertRising (percents: Array<number | undefined>): void {
 
 async function planStage (database: Database, puts: RingPuts, requests: WantedStage[], at: number): Promise<Stage> {
   const { source, ...request } = requests[at]!
-  const ring = ownLabelOf(request)
+  const label = ownLabelOf(request)
   const isDerived = source !== undefined && database.clusterVersion >= 4
   const stage: Stage = { ...request, ...isDerived && { source }, rings: [], state: 'pending', bakedMs: 0 }
   checkStage(database, requests, at)
-  const percent = percentOf(ring)
+  const percent = percentOf(label)
   // Any writer could create a ring named `5%`, and so avoid the trials that a protection demands.
-  const children = source === 'protection' && percent !== undefined ? [] : puts.childrenNamed(ring)
+  const children = source === 'protection' && percent !== undefined ? [] : puts.childrenNamed(label)
   for (const child of children) {
     if (child.ring !== true || !isStageOf(stage, requests, child.path) || (isDerived && puts.changes(child))) continue
     if (await puts.add(child)) stage.rings.push({ id: child.id, name: child.name })
   }
   if (stage.rings.length > 0) return stage
-  checkPercent(ring, at)
+  checkPercent(label, at)
   if (percent !== undefined) {
     assertClusterVersion(database, 4)
     return { ...stage, percent }
@@ -102,7 +104,7 @@ async function planStage (database: Database, puts: RingPuts, requests: WantedSt
   if (tenant === undefined) throw invalid('', 'must have percentages such as 5% for a write that puts no key: a ring cannot test a deletion')
   const plain = children.find((child) => child.ring !== true && puts.byTenant.has(parentOf(child.name)))
   if (plain !== undefined) throw invalid(`/${at}/ring`, `names the tenant ${plain.name}, which was not created with --ring`)
-  throw invalid(`/${at}/ring`, `names no ring of a changed tenant. Use a percentage such as 5%, or run \`changewell tenants create ${tenant}/${ring} --ring\``)
+  throw invalid(`/${at}/ring`, `names no ring of a changed tenant. Use a percentage such as 5%, or run \`changewell tenants create ${tenant}/${label} --ring\``)
 }
 
 /** Finds the puts of a write that rings can test. */
@@ -163,8 +165,8 @@ class RingPuts {
     if (clusterVersion < 4 || above.length === 0) return own
     const write = this.#write ??= new PendingWrite(this.#content)
     const differences = await readDifferences(this.#database, [write], parent, true, 2 * proposalLimits.contentBytes)
-    const inherited = new Set(differences?.map((each) => placeOf({ ...each, tenant: each.from! })))
-    return [...own, ...above.flatMap(([, puts]) => puts.filter((put) => inherited.has(placeOf(put))))]
+    const inherited = new Set(differences?.map((each) => keyPathOf({ ...each, tenant: each.from! })))
+    return [...own, ...above.flatMap(([, puts]) => puts.filter((put) => inherited.has(keyPathOf(put))))]
   }
 }
 
@@ -243,11 +245,11 @@ export function finishedRollout (database: Database, { isHeld, waitedMs, ...roll
 
 /** Returns the puts that determine the values after the write, by the name of their tenant. */
 function lastPuts ({ changes }: ProposalContent): Map<string, ProposedChange[]> {
-  const last = new Map(changes.map((change) => [placeOf(change), change]))
+  const last = new Map(changes.map((change) => [keyPathOf(change), change]))
   return groupBy([...last.values()].filter(({ type }) => type === 'put'), ({ tenant }) => tenant)
 }
 
-function placeOf ({ tenant, collection, key }: Pick<ProposedChange, 'tenant' | 'collection' | 'key'>): string {
+function keyPathOf ({ tenant, collection, key }: Pick<ProposedChange, 'tenant' | 'collection' | 'key'>): string {
   return JSON.stringify([tenant, collection, key])
 }
 
