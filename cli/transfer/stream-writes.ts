@@ -7,7 +7,7 @@ import { reasonOf, targetOf } from './changes.ts'
 import type { KeyListener } from './comparison.ts'
 import { FaultList } from './fault-list.ts'
 
-export interface SendOptions {
+export interface StreamOptions {
   message: string | undefined
   onKey: KeyListener | undefined
 }
@@ -29,8 +29,8 @@ const chunkBytes = 64 * 1024
  * @param update gets the number of writes with an outcome
  * @throws ExplainedError if any write was rejected, or if the node stops accepting writes
  */
-export async function sendWrites (
-  send: StreamCall, changes: AsyncIterable<Change> | Change[], { message, onKey }: SendOptions,
+export async function streamWrites (
+  send: StreamCall, changes: AsyncIterable<Change> | Change[], { message, onKey }: StreamOptions,
   update: (done: number) => void
 ): Promise<void> {
   /** The sent changes that have no outcome yet, by their number and without their data. */

@@ -4,9 +4,9 @@ import { withProgress } from '../terminal/progress.ts'
 import { creationsOf, deletesOf, putsOf } from './changes.ts'
 import type { Comparison } from './comparison.ts'
 import type { Source } from '../api/item.ts'
-import { sendWrites, type SendOptions } from './send-writes.ts'
+import { streamWrites, type StreamOptions } from './stream-writes.ts'
 
-interface PartsOptions extends SendOptions {
+interface PartsOptions extends StreamOptions {
   url: string
   count: number
   /** Called when all tenants and collections exist. */
@@ -32,11 +32,11 @@ export async function writeInParts (
   const send = await openStreamCall(url)
   await withProgress({ label: 'writing', unit: 'keys', total: count }, async (update) => {
     if (puts > 0) {
-      await sendWrites(send, putsOf(comparison, source), options, update).catch((error: Error) => {
+      await streamWrites(send, putsOf(comparison, source), options, update).catch((error: Error) => {
         if (deletes.length > 0) error.message += '\nNo key was deleted.'
         throw error
       })
     }
-    if (deletes.length > 0) await sendWrites(send, deletes, options, (done) => update(puts + done))
+    if (deletes.length > 0) await streamWrites(send, deletes, options, (done) => update(puts + done))
   })
 }
