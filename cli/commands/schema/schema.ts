@@ -23,6 +23,8 @@ import { readList } from '../../api/raw-json.ts'
 import { inferSchema } from './infer.ts'
 import { schemaPath, setSchema } from '../../api/set-schema.ts'
 import { lacksRoute, oldNodeTexts } from '../../api/old-node.ts'
+import type { Outcome } from '../../api/write-plan.ts'
+import { sendWrite } from '../../writes/send-write.ts'
 
 interface Options {
   url: string
@@ -92,10 +94,16 @@ async function get (target: Target, pattern: string, { url, json }: Options): Pr
 async function set (
   target: Target, pattern: string, argument: string | undefined, options: SetOptions, command: Command
 ): Promise<void> {
-  const { file, force, dryRun, json } = options
+  const { file } = options
   if ((argument === undefined) === (file === undefined)) command.error('set either a schema as JSON or --file')
   const text = (await readJson({ argument, file }, 'schema')).toString()
   if (!/^(\{|true$|false$)/.test(text)) throw new ExplainedError('a schema must be an object, such as {"type":"integer"}.', 2)
+  const step = (): Promise<Outcome> => sendSchema(target, pattern, text, options)
+  await sendWrite({ preview: step, write: step }, options)
+}
+
+async function sendSchema (target: Target, pattern: string, text: string, options: SetOptions): Promise<Outcome> {
+  const { force, dryRun, json } = options
   const send = await openStreamCall(options.url)
   const result = await setSchema(send, target, pattern, text, options).catch(explain(target))
   // A caller without the read role can force a schema, but cannot list the violations.
@@ -105,14 +113,20 @@ async function set (
   if (found.violations?.length) printLongWarning(`existing values violate the schema.${listViolations(found as Violations)}`)
   if (dryRun && !json) stdout.write('Nothing was written. Without --dry-run, this command sets the schema.\n')
   else printRevision(result, json)
+  return { type: 'done' }
 }
 
-async function remove (target: Target, pattern: string, { url, json, message }: Options): Promise<void> {
+async function remove (target: Target, pattern: string, options: Options): Promise<void> {
+  await sendWrite({ write: () => deleteSchema(target, pattern, options) }, options)
+}
+
+async function deleteSchema (target: Target, pattern: string, { url, json, message }: Options): Promise<Outcome> {
   const send = await openStreamCall(url)
   // Node.js sends the characters of a header as Latin-1.
   const headers = message === undefined ? {} : { 'changewell-message': Buffer.from(message).toString('latin1') }
   const { body } = await send('DELETE', schemaPath(target, pattern), headers).catch(explain(target))
   printRevision(JSON.parse((await buffer(body)).toString()), json)
+  return { type: 'done' }
 }
 
 async function infer (target: Target, pattern: string, { url }: Options): Promise<void> {
