@@ -35,7 +35,7 @@ export type Action = { lookAgainMs?: number } & (
   | { type: 'resume' }
   /** Give the values to more processes of the current stage. */
   | { type: 'start-wave', advance: Advance }
-  /** Start the time of the current stage. */
+  /** Start to bake the current stage. `habits` say how its programs ended before the write. */
   | { type: 'confirm-stage', habits: Habit[] }
   | { type: 'pass-stage' }
   /**
@@ -109,7 +109,7 @@ function giveUp (phase: Phase, { record, facts, tracker }: Look): Action {
   return { type: 'abort', reason, ...errorCode && { errorCode } }
 }
 
-/** A failure that can have another cause than the values gets a second attempt, but no third. */
+/** A setback is a failure that can have another cause. It gets a second attempt, but no third. */
 function retryOrAbort ({ failure, setback }: Phase & { name: 'failing' }, look: Look): Action {
   if (setback === null) return { type: 'abort', ...failure }
   const isSecondAttempt = look.record.rollout!.retry !== undefined
@@ -202,7 +202,10 @@ function unstoredTimesOf ({ record, tracker }: Look): { bakedMs: number, waitedM
 export interface LastWriteVerdicts {
   /** On all consumers of the write. */
   overall: Verdict
-  /** On those whose failure may cause an undo. Differs only if `overall` is bad. */
+  /**
+   * On those whose failure may cause an undo. An undo that changes frozen or protected tenants
+   * needs a failure of their own consumers. Differs only if `overall` is bad.
+   */
   guarded: Verdict
 }
 
