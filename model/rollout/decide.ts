@@ -55,7 +55,7 @@ const bakingLookMs = 5000
 /** The interval while a stage or a wave waits for its last reports. */
 const lastLookMs = 500
 
-/** The leader stores the times at this interval. A new leader repeats the rest. */
+/** The leader stores the times at this interval. A new leader repeats the unstored time. */
 export const timesStoreMs = 30_000
 
 /** In these phases, a rollout is aborted after too long a time without progress. */
@@ -220,7 +220,7 @@ export type LastWriteAction =
 /**
  * Returns the next action after the last write.
  *
- * @param watch it has counted the time of this look, and has passed a phase if `guarded` is good
+ * @param watch it has counted the time of this look, and has got `pass` if `guarded` is good
  */
 export function decideLastWrite (
   record: ProposalRecord, { overall, guarded }: LastWriteVerdicts, watch: Watch
