@@ -62,8 +62,8 @@ async function run (
 
   /** The route for patches has no dry runs, proposals and rollouts. These put the result of the patch instead. */
   async function patched (mode: WriteMode): Promise<NewValue> {
-    // Without a value, the second read throws the refusal of the node.
-    const stored = current ?? await readEffective(send, target, key)
+    // Another client can have changed the key since the first read.
+    const stored = await readEffective(send, target, key)
     assertCanSubmitEdit(stored, options, mode)
     const { ifRevision = stored.revision } = options
     // The condition must name the value that was patched.

@@ -10,13 +10,20 @@ import { commandsOf } from '../command.ts'
 const node = await startNode(t)
 const cli = commandsOf(t, node)
 
-/** Starts a proxy that records the method and the last segment of the path of each request. */
-async function recordRequests (t: Test): Promise<{ url: string, requests: string[] }> {
+/**
+ * Starts a proxy that records the method and the last segment of the path of each request.
+ *
+ * @param before runs before a request is passed on
+ */
+async function recordRequests (
+  t: Test, before?: (method: string) => Promise<void>
+): Promise<{ url: string, requests: string[] }> {
   const requests: string[] = []
-  const server = createServer((incoming, outgoing) => {
+  const server = createServer(async (incoming, outgoing) => {
     const { method, headers } = incoming
     const url = new URL(incoming.url!, node.url)
     requests.push(`${method} ${url.pathname.split('/').at(-1)}`)
+    await before?.(method!)
     incoming.pipe(request(url, { method, headers }, (response) => {
       response.pipe(outgoing.writeHead(response.statusCode!, response.headers))
     }))
@@ -39,6 +46,18 @@ t.test('repeats no request when a protection turns a write into a rollout', asyn
     const beforeSubmission = requests.slice(0, requests.indexOf('POST imports'))
     t.strictSame(beforeSubmission, ['GET consumers', 'GET rollouts', ...refused, 'GET proposals'], words.join(' '))
   }
+})
+
+t.test('patches the newest value after a protection has refused the patch', async (t) => {
+  const { tenant } = await Fleet.create(t, node, ['web'])
+  const key = [`${tenant}/env`, 'limits']
+  await cli('put', ...key, '{"a":1}')
+  await cli('protect', tenant, '--stages', '50%:1s')
+  const { url } = await recordRequests(t, async (method) => {
+    if (method === 'PATCH') await cli('put', ...key, '{"a":2}', '--emergency', 'another writer')
+  })
+  matches(t, await cli('patch', ...key, '{"b":1}', '--wait', '10s', '--url', url), { code: 0 })
+  t.strictSame(JSON.parse((await cli('get', ...key)).stdout), { a: 2, b: 1 })
 })
 
 t.test('does not take an invalid value for a field that the node lacks', async (t) => {
