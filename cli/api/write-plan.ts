@@ -18,7 +18,7 @@ export interface WritePlan {
   tenants?: string[]
   /** The dry run. Required if the command has `--dry-run`. */
   preview?: (mode: WriteMode) => Promise<unknown>
-  /** Shows the write, and asks a person. Precedes `write` or `submit`, and is not repeated with them. */
+  /** Shows the write, and asks a person. Precedes `write` or `submit`. Their second attempt does not ask again. */
   confirm?: (mode: WriteMode) => Promise<void>
   /** The direct write. */
   write: (mode: WriteMode) => Promise<Outcome>
@@ -28,7 +28,7 @@ export interface WritePlan {
 
 /** Tells `sendWrite` what remains to be done after a step. */
 export type Outcome =
-  /** Nothing remains, because the command has no `--wait`. */
+  /** Nothing remains: it was a dry run, or the command has no `--wait`. */
   | { type: 'done' }
   /** The data is in the cluster, and the step has printed the result. */
   | { type: 'applied', write: AppliedWrite }

@@ -90,6 +90,7 @@ export class ConsumerWait {
       const failure = await this.#poll(askedAt).catch((error: unknown) => this.#failureAfter(error))
       if (failure === null) {
         const now = performance.now()
+        // The deadline of --bake starts at the confirmation, so this poll must count.
         watch.countWaiting(now, null)
         watch.pass(now)
         return null

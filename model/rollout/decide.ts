@@ -125,7 +125,7 @@ function holdAfterRestore (): Action {
   return { type: 'hold', pause: pauseFor('restored', reason) }
 }
 
-/** Keeps the rollout paused, and aborts it after `holdSeconds`. */
+/** Keeps a held or frozen rollout paused, and aborts it after `holdSeconds`. */
 function waitForPerson (look: Look): Action {
   const { holdSeconds } = rolloutLimits
   const heldMs = look.facts.time - look.record.events.at(-1)!.timestamp

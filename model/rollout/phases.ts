@@ -11,7 +11,8 @@ export type Failure = Pick<NewEvent, 'errorCode'> & { reason: string }
 
 /**
  * No record stores the phase: each look derives it again. The first phase that applies wins, and a
- * field is valid only in the phase that has it.
+ * field is valid only in the phase that has it. If the action `advance` is not possible, the
+ * driver continues the same look with `blocked`, `frozen` or `failing`.
  */
 export type Phase =
   /** The values must be withdrawn. With a setback, they may be good. */

@@ -75,6 +75,9 @@ export type WatchUse = keyof typeof limitsByUse
  * Follows the consumers of one write from their confirmation to the end of the baking time. It
  * counts two times: how long they have baked, and how long the caller has waited for them. The
  * caller asks for the verdicts and passes the time, so this class has no clock and no I/O.
+ *
+ * In each look, the caller counts both times, and asks for a verdict with `timing`. It calls
+ * `pass` after a good verdict, and `isOverdue` after any other.
  */
 export class Watch {
   readonly #limits: Limits
