@@ -23,16 +23,22 @@ async function startHarmfulRollout (team: Team): Promise<number> {
   return id
 }
 
-/** Confirms each state, unless it has the values of two rollouts. The cluster then cannot tell which one is bad. */
+/**
+ * Rejects the values of two rollouts together, so the cluster cannot tell which one is bad. It confirms a single one
+ * only after both were withdrawn. Otherwise, the rejection could end before the leader has looked at the other rollout.
+ */
 function rejectBoth (replica: Replica): void {
   let hasRejected = false
+  let areBothWithdrawn = false
   replica.confirm(replica.status.revision)
   replica.on('change', ({ revision }) => {
     const count = ['A', 'B'].filter((key) => replica.collection('env').get(key) === 'new').length
     if (count === 2) {
       hasRejected = true
       replica.reject(revision, 'too many changes')
-    } else if (count === 0 || hasRejected) replica.confirm(revision)
+    }
+    if (count === 0 && hasRejected) areBothWithdrawn = true
+    if (count === 0 || (count === 1 && areBothWithdrawn)) replica.confirm(revision)
   })
 }
 
