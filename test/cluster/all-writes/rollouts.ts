@@ -72,6 +72,16 @@ export const rollouts = {
     await team.until(id, 'finished')
   },
 
+  // The step that ends the pause stores the time for which the rollout has waited.
+  async * wait (team) {
+    await team.open(team.web)
+    const id = await team.roll('MODE', [{ ring: '1%', seconds: 0, check: 'gate' }, ...endless])
+    await team.until(id, 'paused')
+    team.site.healthyTenants.add(team.tenant)
+    await team.until(id, 'resumed')
+    yield
+  },
+
   async * undo (team) {
     const id = await startHarmfulRollout(team)
     yield
