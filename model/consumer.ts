@@ -5,6 +5,18 @@ export const consumerStates = ['failed', 'rejected', 'late', 'silent', 'current'
 
 export type ConsumerState = typeof consumerStates[number]
 
+export const readinessStates = ['starting', 'ready', 'unready'] as const
+
+/** The result of the probe of a process. See docs/internals/readiness.md. */
+export interface Readiness {
+  state: typeof readinessStates[number]
+  /** The last failure. The text comes from a reader, so escape it. */
+  reason?: string
+}
+
+/** A signal from outside has ended the process, or the program has ended by itself after a good start. */
+export const endCauses = ['request', 'program'] as const
+
 export interface ConsumerReport {
   name: string
   /** Distinguishes the processes of one program. */
@@ -18,6 +30,10 @@ export interface ConsumerReport {
   /** The id of the trial in the state of `revision`. */
   trial?: string
   rejected?: { revision: number, reason: string, trial?: string }
+  /** Absent without a probe. */
+  readiness?: Readiness
+  /** The process does its work and ends. */
+  job?: boolean
 }
 
 export interface Consumer extends Omit<ConsumerReport, 'trial'> {

@@ -1,4 +1,5 @@
 /* The input and the result of `judge`. Times are in milliseconds, on any one clock. */
+import type { Readiness } from '../consumer.ts'
 
 export interface Instance {
   /** The name of the tenant. */
@@ -17,6 +18,12 @@ export interface End {
   awaitedUntil: number
 }
 
+export interface Probe extends Readiness {
+  /** The last time at which the process became unready, and at which it recovered. Else -Infinity. */
+  unreadyAt: number
+  recoveredAt: number
+}
+
 /** One run of a consumer. */
 export interface Process extends Instance {
   /** Equal for all processes with one tenant and name. */
@@ -26,6 +33,8 @@ export interface Process extends Instance {
   startedAt: number
   reportedAt: number
   end?: End | undefined
+  probe?: Probe | undefined
+  isJob?: boolean | undefined
   /**
    * `doubt`: it rejects a state that has this write and another new one. `superseded`: it had the values, until a later
    * write replaced one. `skipped`: it has gone on to that write without them.

@@ -1,6 +1,6 @@
 import { Slices } from '../../lib/pacing/slices.ts'
 import { sharePart } from '../../model/trial.ts'
-import type { End } from '../../model/verdict/types.ts'
+import type { End, Probe } from '../../model/verdict/types.ts'
 import type { Progress } from './recorder.ts'
 import { missedReportsMax, type Report } from './reports.ts'
 import type { Rosters, Sightings } from './rosters.ts'
@@ -10,6 +10,7 @@ import { isReporting, type Roster, type Sighting } from './sighting.ts'
 export interface Presence extends Pick<Sighting, 'key' | 'startedAt' | 'reportedAt' | 'revoked' | 'recovery' | 'trail'> {
   report: Report
   end: End | undefined
+  probe?: Probe | undefined
   /** The run of a node with which the process is missing. */
   missingWith?: Roster
   pick?: string | undefined
@@ -152,6 +153,7 @@ export class Attendance {
     const [, reportedAt, revision, trail] = isFresh ? progress : stored
     const report = Object.assign({}, newest.report!, { revision }, firstRejectionOf(sightings, revision))
     const presence: Presence = { key, startedAt, reportedAt, report, trail, recovery, end: undefined }
+    presence.probe = probeOf(newest, sightings)
     if (report.stopped && !isFresh) presence.end = endAt(report.failed ? 'failed' : 'left', newest.endedAt!)
     else if (revoked && !isFresh) Object.assign(presence, { revoked, end: endAt('lost', newest.endedAt!) })
     else presence.end = this.cutOf(key, reportedAt)
@@ -215,6 +217,21 @@ function firstRejectionOf (sightings: Sightings, revision: number): Pick<Report,
   const firsts = [...sightings.values()]
     .flatMap(({ report }) => report?.revision === revision ? report.firstRejected ?? [] : [])
   return firsts.length === 0 ? null : { firstRejected: Math.min(...firsts) }
+}
+
+/** A process that moves to another node while it is unready keeps the start of this time. */
+function probeOf ({ report }: Sighting, sightings: Sightings): Probe | undefined {
+  if (report!.readiness === undefined) return undefined
+  const all = [...sightings.values()]
+  const lastOf = (times: Array<number | undefined>): number => Math.max(...times.map((time) => time ?? -Infinity))
+  const others = all.filter((each) => each.report !== undefined && each.report.readiness?.state !== 'unready')
+  const recoveredAt = lastOf(all.map((each) => each.recoveredAt))
+  const readyAt = Math.max(recoveredAt, lastOf(others.map((each) => each.reportedAt)))
+  const starts = all.flatMap(({ unreadyAt }) => unreadyAt ?? [])
+  const lasting = starts.filter((start) => start >= readyAt)
+  const isUnready = report!.readiness.state === 'unready' && lasting.length > 0
+  const unreadyAt = isUnready ? Math.min(...lasting) : lastOf(starts)
+  return { ...report!.readiness, unreadyAt, recoveredAt }
 }
 
 /** A new identity does not make a new process. */

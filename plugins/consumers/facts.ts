@@ -61,6 +61,8 @@ export async function processesOf (
         startedAt,
         reportedAt,
         end,
+        probe: presence.probe,
+        isJob: report.job,
         values,
         wasUnwell: isStuck || (!revoked && wasRejecting(presence, since)),
         isOutdated: hasCrashed && (hadTrial || (since < until && await survey.lacksChangeBefore(report, Infinity))),

@@ -52,6 +52,8 @@ export async function membersOf (presences: Presence[], context: Omit<ReadingCon
         startedAt,
         reportedAt,
         end,
+        probe: presence.probe,
+        isJob: report.job,
         values: 'applied',
         wasUnwell: (rejected !== undefined && refused.length === 0) || (lacking?.timestamp ?? Infinity) < stuckBefore,
         revision,

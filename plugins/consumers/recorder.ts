@@ -53,6 +53,7 @@ export class Recorder {
     if (previous !== undefined && previous.revision !== report.revision) {
       sighting.trail = [...trail.slice(1 - trailMax), previous.revision]
     }
+    noteReadiness(sighting, report, at)
     sighting.report = withFirstRejected(report, previous)
     sighting.reportedAt = at
     sighting.endedAt = report.stopped ? at : undefined
@@ -187,10 +188,19 @@ export class Recorder {
   }
 }
 
+/** Call this before the sighting gets the report. */
+function noteReadiness (sighting: Sighting, { readiness }: Report, at: number): void {
+  const wasUnready = sighting.report?.readiness?.state === 'unready'
+  const isUnready = readiness?.state === 'unready'
+  if (isUnready && !wasUnready) sighting.unreadyAt = at
+  if (wasUnready && !isUnready) sighting.recoveredAt = at
+}
+
 function isSameApartFromRevision (a: Report, b: Report): boolean {
   if (a.rejected !== undefined || b.rejected !== undefined) {
     if (a.revision !== b.revision || a.rejected?.revision !== b.rejected?.revision) return false
   }
+  if (a.readiness?.state !== b.readiness?.state || a.job !== b.job) return false
   return a.trial === b.trial && a.rejected?.trial === b.rejected?.trial && a.name === b.name &&
     a.instance === b.instance && a.inherit === b.inherit && a.collections?.join('/') === b.collections?.join('/')
 }

@@ -33,6 +33,9 @@ export interface Sighting {
   /** The id of the last trial that the node has sent, and the time since which the process has had one. */
   trial?: string | undefined
   trialAt?: number | undefined
+  /** The last time at which the process became unready, and at which this ended. */
+  unreadyAt?: number | undefined
+  recoveredAt?: number | undefined
 }
 
 /** The processes that one run of one node has seen. Only that run changes it. */
@@ -75,12 +78,15 @@ export function isReporting ({ report, endedAt }: Sighting): boolean {
 
 /** Converts the times of a sighting to another clock. */
 export function shifted (sighting: Sighting, offsetMs: number): Sighting {
-  const { startedAt, reportedAt, streamAt, endedAt, trialAt } = sighting
+  const { startedAt, reportedAt, streamAt, endedAt, trialAt, unreadyAt, recoveredAt } = sighting
+  const shift = (time: number | undefined): number | undefined => time === undefined ? undefined : time + offsetMs
   return Object.assign({}, sighting, {
     startedAt: startedAt + offsetMs,
     reportedAt: reportedAt + offsetMs,
     streamAt: streamAt + offsetMs,
-    endedAt: endedAt === undefined ? undefined : endedAt + offsetMs,
-    trialAt: trialAt === undefined ? undefined : trialAt + offsetMs,
+    endedAt: shift(endedAt),
+    trialAt: shift(trialAt),
+    unreadyAt: shift(unreadyAt),
+    recoveredAt: shift(recoveredAt),
   })
 }

@@ -97,6 +97,8 @@ function consumerOf (report: AgedReport, tenant: TenantNode, progress: Progress,
     ...(report.trial !== undefined && { trials: rolloutsIn(report.trial) }),
     ...(collections !== undefined && { collections }),
     inherit,
+    ...(report.readiness !== undefined && { readiness: report.readiness }),
+    ...(report.job === true && { job: true }),
     ...(revoked ? { revoked } : rejected !== undefined && { rejected }),
     ...marks,
   }

@@ -13,6 +13,7 @@ export interface ReportBody extends Partial<ConsumerReport> {
   intervalSeconds?: number
   stopped?: boolean
   failed?: boolean
+  endedBy?: Report['endedBy']
 }
 
 interface ReportRequest extends Pick<FastifyRequest, 'caller'> {
@@ -35,6 +36,7 @@ export function newestRevisionIn ({ revision, rejected }: ReportBody): number {
 export function acceptReport (app: FastifyInstance, request: ReportRequest, tenant: TenantNode): number {
   const { name, instance = '', revision, collections, inherit = false, trial, rejected, stopped, failed } = request.body
   if (failed === true && rejected === undefined) throw new Problem('INVALID_FIELD', { field: '/rejected', reason: 'is required with `failed`' })
+  const { readiness, job, endedBy } = request.body
   const { reports, recorder } = app.consumers
   const { identity, authored } = app.access.of(request)
   const tokenId = authored.attribution?.tokenId
@@ -49,11 +51,14 @@ export function acceptReport (app: FastifyInstance, request: ReportRequest, tena
   if (collections !== undefined) report.collections = collections
   if (trial !== undefined) report.trial = trial
   if (rejected !== undefined) report.rejected = rejected
+  if (readiness !== undefined) report.readiness = readiness
+  if (job === true) report.job = true
   if (identity !== null) report.identity = identity
   if (tokenId) report.tokenId = tokenId
   if (streamKey !== undefined) report.streamKey = streamKey
   if (stopped === true || failed === true) report.stopped = true
   if (failed === true) report.failed = true
+  if (report.stopped && endedBy !== undefined) report.endedBy = endedBy
   const isAuthorized = readCheck(app, request.caller?.principal ?? anonymous, tenant.id)
   const owner = root ?? `#${tenant.id}`
   // Many processes with one name need only one place among the reports.

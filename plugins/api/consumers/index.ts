@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import { consumerStates, type ConsumerList } from '../../../model/consumer.ts'
+import { consumerStates, endCauses, readinessStates, type ConsumerList } from '../../../model/consumer.ts'
 import { collectionBytesMax } from '../../../model/names.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { lagMax } from '../../consumers/backlog.ts'
@@ -35,6 +35,11 @@ const reported = {
     reason: Type.String({ maxLength: 1000, description: 'Explains the rejection to people.', examples: ['Unknown directive'] }),
     trial: trial('The id of the trial in the rejected state.'),
   }, { additionalProperties: false, description: 'Set until the consumer has applied a later revision.' })),
+  readiness: Type.Optional(Type.Object({
+    state: Type.Enum([...readinessStates], { description: '`starting` until the probe has passed with the newest values, or until its timeout.', examples: ['ready'] }),
+    reason: Type.Optional(Type.String({ maxLength: 1000, description: 'The last failure of the probe.', examples: ['status 500'] })),
+  }, { additionalProperties: false, description: 'The result of the readiness probe. Absent without a probe.' })),
+  job: Type.Optional(Type.Boolean({ description: 'True if the process does its work and ends. No rollout picks it, and no write waits for it.' })),
 }
 
 const example = { name: 'checkout', instance: 'web-1', revision: 1 }
@@ -47,6 +52,7 @@ const report = Type.Object({
   })),
   stopped: Type.Optional(Type.Boolean({ description: 'True removes the consumer from the list.' })),
   failed: Type.Optional(Type.Boolean({ description: 'True if the program has ended because of an error. It stays in the list. Requires `rejected`, with the revision that the program used.' })),
+  endedBy: Type.Optional(Type.Enum([...endCauses], { description: 'With `stopped` or `failed`: `request` if the process was asked to stop, and `program` if it has ended by itself after a good start. Such a failure counts as a crash, and not as a rejection.', examples: ['request'] })),
 }, { additionalProperties: false, examples: [example] })
 
 const accepted = Type.Object({
