@@ -1,6 +1,7 @@
 /* Describes the programs that a rollout reaches, for people. */
 import type { FastifyRequest } from 'fastify'
 import { groupBy } from '../../lib/group-by.ts'
+import type { Readiness } from '../../model/consumer.ts'
 import { isWithin } from '../../model/names.ts'
 import type { ProposalContent } from '../../model/proposal-record.ts'
 import { watchSecondsOf, type Rollout, type Stage } from '../../model/rollout-record.ts'
@@ -23,6 +24,8 @@ interface TriedProgram extends ProgramNames {
   stages: number[]
   /** False for a single instance outside of the rings: no other one keeps the committed values. */
   hasCanary: boolean
+  /** False if one of the instances has no readiness probe. */
+  hasProbe: boolean
 }
 
 /** The instances of one program that get only the last write, for one cause. */
@@ -41,6 +44,8 @@ export interface Forecast {
 export interface Instance extends ProgramNames {
   instance: string
   state: InstanceState
+  readiness?: Readiness | undefined
+  job?: boolean | undefined
 }
 
 /** The part of a forecast that a caller may see. The counts include what the lists leave off. */
@@ -130,8 +135,9 @@ export function forecastOf (view: TrialView, stages: readonly Stage[]): Forecast
 /** Returns the state of each reached instance. */
 export function instancesOf ({ crews, part = '' }: TrialView): Instance[] {
   const instances: Instance[] = []
-  function add ({ tenant, name, instance }: Member, state: InstanceState): void {
-    instances.push({ tenant, name, instance, state })
+  function add ({ tenant, name, instance, probe, end, isJob }: Member, state: InstanceState): void {
+    const readiness = end === undefined ? probe : undefined
+    instances.push({ tenant, name, instance, state, readiness, job: isJob })
   }
 
   for (const { places, free, untried } of crews) {
@@ -174,8 +180,15 @@ function triedProgramsOf (rows: Row[], stages: readonly Stage[]): TriedProgram[]
       instances: sumOf(ownRows, ({ size }) => size),
       stages: stages.map((_, at) => sumOf(ownRows, ({ pickedByStage }) => pickedByStage[at]!)),
       hasCanary: ownRows.some(({ size, ringStage }) => size > 1 || ringStage !== undefined),
+      hasProbe: ownRows.every(hasProbes),
     }
   })
+}
+
+function hasProbes ({ crew, ringStage }: Row): boolean {
+  const members = crew.free.map(({ head }) => head)
+  if (ringStage !== undefined) members.push(...crew.untried.map(({ member }) => member))
+  return members.every(({ probe, isJob }) => probe !== undefined || isJob === true)
 }
 
 function untriedProgramsOf (rows: Row[]): UntriedProgram[] {

@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import { consumerStates, endCauses, readinessStates, type ConsumerList } from '../../../model/consumer.ts'
+import { consumerStates, endCauses, type ConsumerList } from '../../../model/consumer.ts'
 import { collectionBytesMax } from '../../../model/names.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { lagMax } from '../../consumers/backlog.ts'
@@ -10,6 +10,7 @@ import { acceptReport, newestRevisionIn } from './accept-report.ts'
 import { failingProgramsRoute } from './failing-programs.ts'
 import { fastReports } from './fast-reports.ts'
 import { reachRevision } from './reach-revision.ts'
+import { job, readiness } from './reported-health.ts'
 import { verdictRoute } from './verdict.ts'
 
 const revision = (description: string) => Type.Integer({
@@ -35,11 +36,8 @@ const reported = {
     reason: Type.String({ maxLength: 1000, description: 'Explains the rejection to people.', examples: ['Unknown directive'] }),
     trial: trial('The id of the trial in the rejected state.'),
   }, { additionalProperties: false, description: 'Set until the consumer has applied a later revision.' })),
-  readiness: Type.Optional(Type.Object({
-    state: Type.Enum([...readinessStates], { description: '`starting` until the probe has passed with the newest values, or until its timeout.', examples: ['ready'] }),
-    reason: Type.Optional(Type.String({ maxLength: 1000, description: 'The last failure of the probe.', examples: ['status 500'] })),
-  }, { additionalProperties: false, description: 'The result of the readiness probe. Absent without a probe.' })),
-  job: Type.Optional(Type.Boolean({ description: 'True if the process does its work and ends. No rollout picks it, and no write waits for it.' })),
+  readiness,
+  job,
 }
 
 const example = { name: 'checkout', instance: 'web-1', revision: 1 }

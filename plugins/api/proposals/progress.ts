@@ -12,6 +12,7 @@ import { byName, instancesOf, type Instance } from '../../trials/forecast.ts'
 import { instancesListedMax, type proposal, type rolloutDetails } from './schemas.ts'
 
 type Progress = Pick<Static<typeof rolloutDetails>, 'stages' | 'programs' | 'gaps'>
+type ShownInstance = NonNullable<Progress['programs']>[number]['instances'][number]
 
 const statesInRing: Record<ConsumerState, InstanceState> = {
   current: 'trying', late: 'picked', rejected: 'rejected', failed: 'ended', silent: 'ended',
@@ -58,14 +59,23 @@ function nameOf ({ tenant, name, instance }: Instance): string {
 }
 
 function programsOf (all: Instance[]): NonNullable<Progress['programs']> {
-  const rank = ({ state }: Instance): number => instanceStates.indexOf(state)
+  const rank = ({ state, readiness }: Instance): number => (
+    readiness?.state === 'unready' ? 0 : instanceStates.indexOf(state))
   const listed = new Set(all.toSorted((a, b) => rank(a) - rank(b)).slice(0, instancesListedMax))
   const programs = [...groupBy(all, ({ tenant, name }) => `${tenant}\n${name}`).values()].map((own) => {
     const counts = { rejected: 0, ended: 0, picked: 0, trying: 0, waiting: 0, untried: 0 }
     for (const { state } of own) counts[state]++
-    const instances = own.filter((each) => listed.has(each)).map(({ instance, state }) => ({ instance, state }))
+    const instances = own.filter((each) => listed.has(each)).map(renderInstance)
     instances.sort((a, b) => a.instance < b.instance ? -1 : 1)
     return { tenant: own[0]!.tenant, name: own[0]!.name, counts, instances }
   })
   return programs.sort(byName).slice(0, programsListedMax)
+}
+
+function renderInstance ({ instance, state, readiness, job }: Instance): ShownInstance {
+  const shown: ShownInstance = { instance, state }
+  // The serializer drops the times of a probe.
+  if (readiness !== undefined && state !== 'ended') shown.readiness = readiness
+  if (job === true) shown.job = true
+  return shown
 }

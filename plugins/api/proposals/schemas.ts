@@ -5,6 +5,7 @@ import { verdictResults } from '../../../model/verdict/types.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { messageLimits, type Limits } from '../../http/limits.ts'
 import { attribution, changeType, commit, data } from '../../http/route-schemas.ts'
+import { job, readiness } from '../consumers/reported-health.ts'
 import { proposalActions } from '../../proposals/permitted.ts'
 
 const time = (description: string) => Type.String({ format: 'date-time', description })
@@ -93,13 +94,14 @@ export const forecast = Type.Optional(Type.Object({
     instances: integer('Number of instances that can get the values before the last write.'),
     stages: Type.Array(Type.Integer(), { description: 'For each stage, the number of them that have the values during it.' }),
     hasCanary: Type.Boolean({ description: 'False for a program with one instance, which gets the values after the other programs.' }),
+    hasProbe: Type.Optional(Type.Boolean({ description: 'False if an instance has no readiness probe, so that only a rejection or an end can fail a stage. Nodes up to 0.4.0 omit this field.' })),
   }), { description: `The first ${programsListedMax} running programs that the change reaches.` }),
   programCount: integer('Number of all these programs.'),
   untried: Type.Array(Type.Object({
     ...program,
     instances: integer('Number of instances.'),
     cause: Type.Enum([...untriedCauses], {
-      description: '`library`: the reader does not announce trials, like the libraries up to 0.3.0. `job`: the program runs only at intervals. ' +
+      description: '`library`: the reader does not announce trials, like the libraries up to 0.3.0. `job`: the program has declared itself a job. ' +
         '`unwell`: the instances reject their values or keep restarting. `too-large`: the difference has more than 1 MiB.',
     }),
   }), { description: `The first ${programsListedMax} groups of instances that get only the last write.` }),
@@ -260,7 +262,9 @@ export const rolloutDetails = Type.Object({
         description: '`waiting`: it has the old values. `picked`: it gets the new ones, and has not confirmed them. `trying`: it runs with them. ' +
           '`rejected`: it refuses them. `ended`: it has ended with them. `untried`: it gets only the last write.',
       }),
-    }), { description: `Sorted by name. All programs together list at most ${instancesListedMax}, and omit those with the old values first.` }),
+      readiness,
+      job,
+    }), { description: `Sorted by name. All programs together list at most ${instancesListedMax}, and omit the healthy ones with the old values first.` }),
   }), { description: `Only while the rollout runs or is paused: the first ${programsListedMax} programs that the change reaches, in rings or not.` })),
   gaps,
   events,

@@ -1,0 +1,20 @@
+/* The schemas of the facts that a process reports about itself. See docs/internals/readiness.md. */
+import { Type } from '../../../lib/schema-type.ts'
+import { readinessStates } from '../../../model/consumer.ts'
+
+export const readiness = Type.Optional(Type.Object({
+  state: Type.Enum([...readinessStates], {
+    description: '`starting` until the probe has passed with the newest values, or until its timeout.',
+    examples: ['ready'],
+  }),
+  reason: Type.Optional(Type.String({
+    maxLength: 1000, description: 'The last failure of the probe.', examples: ['status 500'],
+  })),
+}, {
+  additionalProperties: false,
+  description: 'The result of the readiness probe. Absent without a probe.',
+}))
+
+export const job = Type.Optional(Type.Boolean({
+  description: 'True if the process does its work and ends. No rollout picks it, and no write waits for it.',
+}))
