@@ -3,6 +3,7 @@ import { hostname } from 'node:os'
 import { parse } from 'node:path'
 import { assertName } from './checks.ts'
 import { Listeners, type Call } from './listeners.ts'
+import type { Readiness } from './readiness.ts'
 import type { Step } from './step.ts'
 import { TrialHistory } from './trial-history.ts'
 import type { Rejected, Rejection } from './validation.ts'
@@ -22,6 +23,11 @@ export interface ConsumerOptions {
   manual?: boolean | undefined
   /** False for a program that does not use the values of the replica while it runs. It gets only the last write. */
   trials?: false | undefined
+  /**
+   * True for a program that does its work and ends. It gets no trials, and no write waits for it.
+   * End it with `close` after a success, and with `fail` after a failure.
+   */
+  job?: boolean | undefined
 }
 
 /** The body of `POST /tenants/{tenant}/consumers`. */
@@ -34,6 +40,8 @@ export interface Report {
   /** The id of the trial in the state of `revision`. */
   trial?: string | undefined
   rejected?: Rejected | undefined
+  readiness?: Readiness | undefined
+  job?: true | undefined
 }
 
 const nameLengthMax = 128
@@ -60,6 +68,7 @@ export class Consumer {
   #step = 0
   #confirmed = 0
   #rejected: Report['rejected']
+  #readiness: Readiness | undefined
 
   /** @throws TypeError if an option is invalid */
   constructor (options: ConsumerOptions, inherit: boolean) {
@@ -82,8 +91,10 @@ export class Consumer {
     // The header must have the same names as the reports, but UTF-8 cannot encode unpaired surrogates.
     const names = { name: Buffer.from(name).toString(), instance: Buffer.from(instance).toString() }
     const announcement = new URLSearchParams({ id: this.headers['changewell-consumer'], ...names })
-    this.streamHeaders = { ...this.headers, ...options.trials !== false && { 'changewell-trials': String(announcement) } }
-    this.#identity = { ...names, collections, inherit: inherit || undefined }
+    const job = options.job === true || undefined
+    const takesTrials = options.trials !== false && !job
+    this.streamHeaders = { ...this.headers, ...takesTrials && { 'changewell-trials': String(announcement) } }
+    this.#identity = { ...names, collections, inherit: inherit || undefined, job }
     this.#isManual = options.manual === true
   }
 
@@ -130,6 +141,14 @@ export class Consumer {
     this.#rejected = this.#rejectionOf({ revision, reason })
   }
 
+  /** Returns true if the state is new. */
+  setReadiness ({ state, reason }: Readiness): boolean {
+    const isNew = state !== this.#readiness?.state
+    const hasReason = state !== 'ready' && reason !== undefined
+    this.#readiness = hasReason ? { state, reason: shorten(reason, reasonLengthMax) } : { state }
+    return isNew
+  }
+
   /**
    * @param copyRevision the revision of the copy, which also advances without a step
    * @param rejectedTrial does not limit the reported revision, because the copy continues without this trial
@@ -143,7 +162,13 @@ export class Consumer {
     // A report has room for one rejection, so it names the newer one.
     const isTrialNewer = rejectedTrial !== null && rejectedTrial.revision > (rejected?.revision ?? -1)
     const newest = isTrialNewer ? rejectedTrial : rejected
-    return { ...this.#identity, revision, trial: this.trials.idAt(revision), rejected: newest && reportable(newest) }
+    return {
+      ...this.#identity,
+      revision,
+      trial: this.trials.idAt(revision),
+      rejected: newest && reportable(newest),
+      readiness: this.#readiness,
+    }
   }
 
   /** Returns the report for a state that has not passed the validation. */

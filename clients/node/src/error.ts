@@ -125,3 +125,12 @@ export function messageOf (error: unknown): string {
   // Node.js reports "aborted" if the connection ends within a response.
   return error.message === 'aborted' ? 'The connection was lost' : error.message
 }
+
+/** A program can throw any value, even one that cannot be converted to a text. */
+export function reasonOf (error: unknown): string {
+  try {
+    return messageOf(error) || String(error)
+  } catch {
+    return 'unknown error'
+  }
+}

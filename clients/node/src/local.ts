@@ -1,8 +1,8 @@
 import { assertName, assertOptions } from './checks.ts'
-import { ChangewellError } from './error.ts'
+import { ChangewellError, reasonOf } from './error.ts'
 import { Http } from './http.ts'
 import { jsonTextOf } from './json-text.ts'
-import { reasonOf, Replica, type ReplicaOptions } from './replica.ts'
+import { Replica, type ReplicaOptions } from './replica.ts'
 import { Update } from './update.ts'
 import { readValues, type Texts } from './values-file.ts'
 

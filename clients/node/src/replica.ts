@@ -7,14 +7,15 @@ import { Consumer, type ConsumerOptions, type Report } from './consumer.ts'
 import { Copy } from './copy.ts'
 import { CopyFile } from './disk/copy-file.ts'
 import type { Election } from './election.ts'
-import { ChangewellError, isRejection, messageOf } from './error.ts'
+import { ChangewellError, isRejection, reasonOf } from './error.ts'
 import { Follower } from './follower.ts'
 import { Http, type ConnectionOptions } from './http.ts'
 import type { Lease, LeaseInfo, LeaseOptions } from './lease.ts'
 import type { Call } from './listeners.ts'
 import type { Lock, LockOptions } from './lock.ts'
 import { isLasting, ProblemLog } from './problem-log.ts'
-import { Reporter } from './reporter.ts'
+import type { Readiness } from './readiness.ts'
+import { Reporter, type Ending } from './reporter.ts'
 import { RingChoice } from './rings.ts'
 import type { State, Status } from './status.ts'
 import type { Change, Step } from './step.ts'
@@ -396,9 +397,22 @@ export class Replica extends EventEmitter<Events> {
    * @param reason everyone who can read the tenant sees its first 1,000 characters
    * @throws TypeError if the revision is not a number
    */
-  async fail (revision: number, reason: string): Promise<void> {
+  fail (revision: number, reason: string): Promise<void>
+  /** @internal */
+  fail (revision: number, reason: string, ending: Ending): Promise<void>
+  async fail (revision: number, reason: string, ending?: Ending): Promise<void> {
     this.reject(revision, reason)
-    await Promise.all([this.#reporter.close({ failed: true }), this.close()])
+    const reported = this.#reporter.close({ failed: true, endedBy: ending?.endedBy })
+    await Promise.all([reported, this.close()])
+  }
+
+  /**
+   * Sets the readiness in the reports of a manual consumer that runs its own probe.
+   *
+   * @internal
+   */
+  reportReadiness (readiness: Readiness): void {
+    if (this.#consumer?.setReadiness(readiness) === true) this.#reporter.request()
   }
 
   /** See `Client.put`. */
@@ -447,8 +461,12 @@ export class Replica extends EventEmitter<Events> {
    * Stops following changes, and finishes writing the copy to disk. You can still read the copy and write. Leases and
    * locks continue until you end them.
    */
-  async close (): Promise<void> {
-    const reported = this.#reporter.close()
+  close (): Promise<void>
+  /** @internal */
+  close (ending: Ending): Promise<void>
+  async close (ending?: Ending): Promise<void> {
+    // As a callback, this method can get any argument, such as null.
+    const reported = this.#reporter.close({ endedBy: ending?.endedBy })
     this.#closing.abort()
     this.#publish('closed', this.#problem)
     await Promise.all([this.#file?.close(), reported])
@@ -598,15 +616,6 @@ export class Replica extends EventEmitter<Events> {
 
 function closedReplica (): ChangewellError {
   return new ChangewellError({ code: 'CLOSED', message: 'The replica was closed' })
-}
-
-/** A program can throw any value, even one that cannot be converted to a text. */
-export function reasonOf (error: unknown): string {
-  try {
-    return messageOf(error) || String(error)
-  } catch {
-    return 'unknown error'
-  }
 }
 
 /** Picks a ring, and prints the choice. */

@@ -3,6 +3,13 @@ import { ChangewellError } from './error.ts'
 import { bodyOf, type Http } from './http.ts'
 import { onNaturalEnd } from './natural-end.ts'
 
+/** Only `run` and `sync` know why their program ends. See docs/internals/readiness.md. */
+export interface Ending {
+  endedBy?: 'request' | 'program' | undefined
+}
+
+type Body = Report & Ending & { stopped?: true, failed?: true }
+
 const gapMs = 250
 const intervalMsDefault = 30_000
 const intervalMsMax = 3_600_000
@@ -68,9 +75,9 @@ export class Reporter {
   }
 
   /** Reports that the consumer has stopped. Gives up if the node is slow. */
-  close ({ failed }: { failed?: true } = {}): Promise<void> {
+  close (ending: Ending & { failed?: true }): Promise<void> {
     this.#removeHook?.()
-    this.#closed ??= this.#sendLast(failed)
+    this.#closed ??= this.#sendLast(ending)
     return this.#closed
   }
 
@@ -85,7 +92,7 @@ export class Reporter {
     })
   }
 
-  async #sendLast (failed?: true): Promise<void> {
+  async #sendLast ({ failed, endedBy }: Ending & { failed?: true } = {}): Promise<void> {
     clearTimeout(this.#timer)
     const last = this.#next()
     const limit = new AbortController()
@@ -95,7 +102,7 @@ export class Reporter {
       // An earlier report that arrives later would revive the consumer.
       void Promise.all([this.#request, this.#goodbye]).then(async () => {
         if (last !== null && this.#isSupported) {
-          const report = { ...last.report, stopped: true } as const
+          const report = { ...last.report, stopped: true, endedBy } as const
           // A node of 0.2.0 refuses the field `failed`. It lists the consumer as rejecting instead.
           const isSent = failed === true && await this.#send(last.tenantId, { ...report, failed }, limit.signal)
           if (!isSent) await this.#send(last.tenantId, report, limit.signal)
@@ -134,9 +141,7 @@ export class Reporter {
   }
 
   /** Returns true if the node has accepted the report. */
-  async #send (
-    tenantId: string, report: Report & { stopped?: true, failed?: true }, signal: AbortSignal
-  ): Promise<boolean> {
+  async #send (tenantId: string, report: Body, signal: AbortSignal): Promise<boolean> {
     try {
       const response = await this.#http.send(this.#http.nodes.current, `/tenants/${tenantId}/consumers`, {
         method: 'POST', headers: this.#headers, body: JSON.stringify(report), signal, isForCopy: true,
@@ -149,6 +154,10 @@ export class Reporter {
     } catch (error) {
       if (signal.aborted) return false
       const { code, status, retryAfterMs } = ChangewellError.from(error)
+      // Nodes up to 0.4.0 refuse these fields. The next report can reach a newer node.
+      const { readiness, job, endedBy, ...older } = report
+      const hasNewFields = (readiness ?? job ?? endedBy) !== undefined
+      if (status === 400 && hasNewFields) return await this.#send(tenantId, older, signal)
       this.#isSupported = code !== 'ROUTE_NOT_FOUND' && status !== 405
       const backoffMs = Math.min(this.#intervalMs, retryMsMax, firstRetryMs * 2 ** this.#failures++)
       const retryMs = Math.max(retryAfterMs, backoffMs)
