@@ -1,14 +1,13 @@
 import { groupBy } from '../../lib/group-by.ts'
 import { isStageOf, type Retry, type Stage } from '../../model/rollout-record.ts'
 import type { Setback } from '../../model/rollout/facts.ts'
-import { partsOf, trialLimits, trialPartOf, type Trial } from '../../model/trial.ts'
+import { partsOf, trialPartOf, type Trial } from '../../model/trial.ts'
 import { judge } from '../../model/verdict/judge.ts'
 import { jobMsMax } from '../../model/verdict/program.ts'
 import type { Findings, Habit, Process, Rules, Verdict } from '../../model/verdict/types.ts'
 import type { Member, Members } from '../consumers/members.ts'
 import { crewsOf, isRunning, type Crew, type Reached, type TrialPlace, type Unit } from './crews.ts'
 import { fillWithSuccessors, hasLeft, isAbandoned, moveTrial, showsHarm } from './succession.ts'
-import { nextWave, type Goal, type Size, type Wave } from '../../model/rollout/waves.ts'
 
 export interface TrialFacts extends Members, Reached {
   /** The time of the cluster at `now`. */
@@ -66,43 +65,13 @@ export class TrialView {
       }
     }
     if (!isChanged) return null
-    this.#trial = { ...this.#trialWith(this.crews), moved }
+    this.#trial = { ...this.trialWith(this.crews), moved }
     return this.#trial
   }
 
   /** Returns true if one of the stages of a rollout is for the readers of a tenant. */
   isOf (stage: Stage, stages: readonly Stage[], tenant: number): boolean {
     return stage.group === undefined || isStageOf(stage, stages, this.#facts.pathOf!(tenant))
-  }
-
-  /**
-   * Returns the trial with the next wave, or null if the goal or a limit of trials is reached.
-   *
-   * @param includes selects the programs by the id of their tenant
-   */
-  nextWave (goal: Goal, includes = (_tenant: number) => true): Wave & { trial: Trial } | null {
-    const { waves = 0, places: storedPlaces = {} } = this.#trial ?? {}
-    let room = trialLimits.places - Object.values(storedPlaces).flat().length
-    if (room <= 0 || waves >= trialLimits.waves) return null
-
-    // A wave drops the abandoned places, so they do not count towards the goal.
-    const crews = this.crews.map((crew) => {
-      const places = crew.places.filter((place) => !isAbandoned(place, this.#facts.now))
-      return { ...crew, places }
-    })
-    const sizes = crews.map(({ sample, places, free }): Size => {
-      if (!includes(sample.tenantId)) return { size: 0, picked: 0 }
-      return { size: places.length + free.length, picked: places.length }
-    })
-    const wave = nextWave(sizes, goal)
-    if (wave === null) return null
-
-    for (const [at, { places, free }] of crews.entries()) {
-      const added = free.slice(0, Math.min(room, wave.counts[at]!))
-      for (const unit of added) places.push({ picks: [unit.pick], unit })
-      room -= added.length
-    }
-    return { ...wave, trial: { ...this.#trialWith(crews), waves: waves + 1 } }
   }
 
   /** Judges the processes that have, or have had, the trial. */
@@ -170,6 +139,16 @@ export class TrialView {
     return undefined
   }
 
+  /** Undefined before the first wave. Includes the changes of `fillPlaces`. */
+  get trial (): Trial | undefined {
+    return this.#trial
+  }
+
+  /** The present on the clock of the members. */
+  get now (): number {
+    return this.#facts.now
+  }
+
   /** The running processes that have the trial. */
   get picked (): Member[] {
     const places = this.crews.flatMap((crew) => crew.places)
@@ -178,7 +157,7 @@ export class TrialView {
   }
 
   /** Returns the next step of the trial. A program without a crew keeps its stored places. */
-  #trialWith (crews: Crew[]): Trial {
+  trialWith (crews: Crew[]): Trial {
     const trial = this.#trial ?? emptyTrial()
     const places = { ...trial.places }
     for (const [program, ownCrews] of groupBy(crews, (crew) => crew.program)) {

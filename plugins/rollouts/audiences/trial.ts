@@ -9,6 +9,7 @@ import { pauseFor, pauseForGaps, type Pause } from '../../../model/rollout/reaso
 import type { Timing } from '../../../model/verdict/watch.ts'
 import type { Crew } from '../../trials/crews.ts'
 import type { TrialView } from '../../trials/trial-view.ts'
+import { widenTrial } from '../../trials/widen-trial.ts'
 import { isUnderWay } from '../overlap.ts'
 import { healthTargetOf, type Audience, type StageStart } from './audience.ts'
 
@@ -67,7 +68,7 @@ export class TrialAudience implements Audience {
    * @param rollout without pending stages
    */
   waveOfRest (rollout: Rollout): Advance | null {
-    const wave = this.#view.nextWave('rest')
+    const wave = widenTrial(this.#view, 'rest')
     return wave && { rollout: { ...rollout, trial: wave.trial }, wave }
   }
 
@@ -111,7 +112,7 @@ export class TrialAudience implements Audience {
   }
 
   #nextWave (rollout: Rollout, stage: Stage): Advance | null {
-    const wave = this.#view.nextWave(stage.percent!, (tenant) => this.#isFor(stage, tenant))
+    const wave = widenTrial(this.#view, stage.percent!, (tenant) => this.#isFor(stage, tenant))
     return wave && { rollout: { ...rollout, trial: wave.trial }, wave }
   }
 
