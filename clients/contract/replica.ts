@@ -1,13 +1,18 @@
 import type { Adapter } from './adapter.ts'
 import { listEntries, type Entry } from './entries.ts'
 
+export type Answer = 'pass' | 'false' | 'throw' | 'slow' | 'hang'
+
 export interface OpenOptions {
   urls: string[]
   tenant: string
   folder?: string
   inherit?: boolean
   rings?: string
-  consumer?: false | { name?: string, instance?: string, collections?: string[], manual?: true }
+  consumer?: false | { name?: string, instance?: string, collections?: string[], manual?: true, job?: true }
+  /** Gives the consumer a probe. */
+  answers?: Answer[]
+  readyTimeoutMs?: number
   /** File with the bearer token. The client reads it before each request. */
   tokenFile?: string
   /** Paths of PEM files. */

@@ -10,6 +10,7 @@ import {
   ChangewellError, Client, connect, localReplica, openReplica, RawJson, type ConsumerOptions, type Index,
   type LocalReplica, type Replica, type Step, type PutOptions, type Transaction, type View,
 } from '../src/index.ts'
+import { FakeProbe, type Answer } from './fake-probe.ts'
 import { leaseCalls, type LeaseCall } from './lease-calls.ts'
 
 interface Call extends LeaseCall {
@@ -22,6 +23,8 @@ interface Call extends LeaseCall {
   rings?: string
   rejectText?: string
   consumer?: false | ConsumerOptions
+  answers?: Answer[]
+  readyTimeoutMs?: number
   token?: string
   tokenFile?: string
   ca?: string
@@ -67,6 +70,7 @@ if (settings.hosts !== undefined) {
 }
 
 const opened = new Map<string, Opened>()
+const probes = new Map<string, FakeProbe>()
 const locals = new Map<string, LocalReplica>()
 /** Ends `open` when the harness closes a replica that is not open yet. */
 const opening = new Map<string, AbortController>()
@@ -96,6 +100,13 @@ function validatorOf ({ rejectText }: Call, validated: number[]): ((view: View) 
       if (invalid !== undefined) throw new Error(`${collection}/${invalid} is invalid`)
     }
   }
+}
+
+function consumerOf ({ replica, consumer, answers, readyTimeoutMs }: Call): Call['consumer'] {
+  if (answers === undefined) return consumer
+  const probe = new FakeProbe(answers)
+  probes.set(replica, probe)
+  return { ...consumer, ready: () => probe.check(), readyTimeoutMs }
 }
 
 async function answer (call: Call): Promise<void> {
@@ -129,7 +140,7 @@ const calls: Record<string, (call: Call) => unknown> = {
       tokenFile,
       inherit: call.inherit,
       rings: call.rings,
-      consumer: call.consumer,
+      consumer: consumerOf(call),
       ca: fileOf(ca),
       cert: fileOf(cert),
       key: fileOf(key),
@@ -242,6 +253,10 @@ const calls: Record<string, (call: Call) => unknown> = {
     resumed.emit(replica)
     return null
   },
+
+  answer: ({ replica, answers }) => probes.get(replica)!.answer(answers!),
+
+  probes: ({ replica }) => probes.get(replica)!.calls,
 
   mutate ({ replica, collection, key }) {
     const keys = find(replica).replica.collection<any>(collection)

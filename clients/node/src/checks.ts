@@ -30,8 +30,8 @@ export function assertInteger (what: string, value: unknown): void {
 }
 
 /** @throws RangeError if a timer does not support this time */
-export function assertTimeout (timeoutMs: number): void {
-  if (!(timeoutMs > 0 && timeoutMs < 2 ** 31)) throw new RangeError(`timeoutMs must be between 1 and 2147483647, but it is ${timeoutMs}`)
+export function assertTimeout (timeoutMs: number, name = 'timeoutMs'): void {
+  if (!(timeoutMs > 0 && timeoutMs < 2 ** 31)) throw new RangeError(`${name} must be between 1 and 2147483647, but it is ${timeoutMs}`)
 }
 
 /** @throws RangeError if a timer does not support this time */

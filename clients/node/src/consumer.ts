@@ -1,7 +1,9 @@
 import { randomInt, randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { parse } from 'node:path'
-import { assertName } from './checks.ts'
+import { inspect } from 'node:util'
+import { assertName, assertTimeout } from './checks.ts'
+import { ConsumerProbe } from './consumer-probe.ts'
 import { Listeners, type Call } from './listeners.ts'
 import type { Readiness } from './readiness.ts'
 import type { Step } from './step.ts'
@@ -28,6 +30,20 @@ export interface ConsumerOptions {
    * End it with `close` after a success, and with `fail` after a failure.
    */
   job?: boolean | undefined
+  /**
+   * Checks whether the program works. The replica calls it every two seconds, and confirms a change
+   * only after it has passed. It fails if it returns false, throws or takes five seconds, after
+   * which the signal aborts. Everyone who can read the tenant sees the message of an error.
+   */
+  ready?: ((signal: AbortSignal) => boolean | void | Promise<boolean | void>) | undefined
+  /** The time in which `ready` must pass after the start or a change. Default: two minutes. */
+  readyTimeoutMs?: number | undefined
+}
+
+/** The parts of a replica that a probe needs. */
+interface Owner {
+  copyRevision: () => number
+  requestReport: () => void
 }
 
 /** The body of `POST /tenants/{tenant}/consumers`. */
@@ -62,6 +78,8 @@ export class Consumer {
   readonly trials = new TrialHistory()
   /** Stays empty for a manual consumer. */
   readonly listeners = new Listeners()
+  /** Null without the option `ready`. */
+  readonly probe: ConsumerProbe | null
   readonly #identity: Omit<Report, 'revision' | 'rejected'>
   readonly #isManual: boolean
   /** Revision of the last step that concerns the program. */
@@ -71,7 +89,7 @@ export class Consumer {
   #readiness: Readiness | undefined
 
   /** @throws TypeError if an option is invalid */
-  constructor (options: ConsumerOptions, inherit: boolean) {
+  constructor (options: ConsumerOptions, inherit: boolean, owner: Owner) {
     const {
       name = labelOf(parse(process.argv[1] ?? '').name) || 'node',
       instance = newInstance(),
@@ -96,10 +114,33 @@ export class Consumer {
     this.streamHeaders = { ...this.headers, ...takesTrials && { 'changewell-trials': String(announcement) } }
     this.#identity = { ...names, collections, inherit: inherit || undefined, job }
     this.#isManual = options.manual === true
+    this.probe = this.#probeOf(options, owner)
+    if (this.probe !== null) this.#readiness = { state: 'starting' }
   }
 
-  /** Call this method for the first copy, which the program must apply like a step. */
-  start (revision: number): void {
+  #probeOf ({ ready, readyTimeoutMs }: ConsumerOptions, owner: Owner): ConsumerProbe | null {
+    if (readyTimeoutMs !== undefined) assertTimeout(readyTimeoutMs, 'consumer.readyTimeoutMs')
+    if (ready === undefined) return null
+    if (typeof ready !== 'function') {
+      throw new TypeError(`The option "consumer.ready" must be a function, but it is ${inspect(ready)}`)
+    }
+    return new ConsumerProbe({
+      check: ready,
+      timeoutMs: readyTimeoutMs,
+      applied: () => this.#appliedOf(owner.copyRevision()),
+      onUpdate: (readiness, hasConfirmed) => {
+        if (this.setReadiness(readiness) || hasConfirmed) owner.requestReport()
+      },
+    })
+  }
+
+  /**
+   * Call this method for the first copy, which the program must apply like a step.
+   *
+   * @param before the revision of the copy before the step
+   */
+  start (revision: number, before = 0): void {
+    this.probe?.add(revision, before < revision ? this.#appliedOf(before) : 0)
     // After a restore, earlier revisions belong to another history.
     if (revision < this.#step) {
       this.#confirmed = 0
@@ -123,7 +164,7 @@ export class Consumer {
     // A loop can still be busy after this step has ended a rejection. It must not confirm the rejected state.
     const limit = Math.min((this.#rejected?.revision ?? Infinity) - 1, this.listeners.failure?.applied ?? Infinity)
     const applied = Math.max(0, Math.min(before < revision ? before : 0, limit))
-    this.start(revision)
+    this.start(revision, before)
     if (this.#isManual) return null
     const call = { revision, applied, changes }
     this.listeners.begin(call)
@@ -154,11 +195,9 @@ export class Consumer {
    * @param rejectedTrial does not limit the reported revision, because the copy continues without this trial
    */
   report (copyRevision: number, rejectedTrial: Rejected | null = null): Report {
-    const { failure, applied } = this.listeners
+    const { failure } = this.listeners
     const rejected = this.#rejected ?? (failure === null ? undefined : this.#rejectionOf(failure))
-    const isUnconfirmed = this.#isManual && this.#confirmed < this.#step
-    const received = Math.min(copyRevision, isUnconfirmed ? this.#confirmed : Math.max(this.#confirmed, applied))
-    const revision = rejected === undefined ? received : Math.max(0, Math.min(received, rejected.revision - 1))
+    const revision = Math.min(this.#appliedOf(copyRevision), this.probe?.limit ?? Infinity)
     // A report has room for one rejection, so it names the newer one.
     const isTrialNewer = rejectedTrial !== null && rejectedTrial.revision > (rejected?.revision ?? -1)
     const newest = isTrialNewer ? rejectedTrial : rejected
@@ -174,6 +213,15 @@ export class Consumer {
   /** Returns the report for a state that has not passed the validation. */
   reportOf (rejection: Rejection): Report {
     return { ...this.report(rejection.acceptedRevision), rejected: reportable(rejection) }
+  }
+
+  /** Returns the revision that the program has applied and not rejected. */
+  #appliedOf (copyRevision: number): number {
+    const { failure, applied } = this.listeners
+    const isUnconfirmed = this.#isManual && this.#confirmed < this.#step
+    const confirmed = isUnconfirmed ? this.#confirmed : Math.max(this.#confirmed, applied)
+    const rejected = (this.#rejected ?? failure)?.revision ?? Infinity
+    return Math.max(0, Math.min(copyRevision, confirmed, rejected - 1))
   }
 
   #rejectionOf ({ revision, reason }: Rejected): Rejected {

@@ -133,7 +133,12 @@ export class Replica extends EventEmitter<Events> {
     const copyName = copyNameOf(this.ring ?? options.tenant, inherit)
     this.#options = options
     this.#log = options.logProblems === false ? null : new ProblemLog(this.ring ?? options.tenant)
-    this.#consumer = options.consumer === false ? null : new Consumer(options.consumer ?? {}, inherit)
+    this.#consumer = options.consumer === false
+      ? null
+      : new Consumer(options.consumer ?? {}, inherit, {
+        copyRevision: () => this.#copy.revision,
+        requestReport: () => this.#reporter.request(),
+      })
     this.#reporter = new Reporter(http, this.#consumer?.headers ?? {}, () => this.#nextReport())
     const { validate, decrypt } = options
     this.#validation = validate === undefined ? null : new Validation(this.#copy, validate, decrypt)
@@ -177,6 +182,8 @@ export class Replica extends EventEmitter<Events> {
     const replica = new Replica(options, picked)
     try {
       await keepAlive(replica.#open())
+      // The first check runs in a later turn of the event loop, so it can use the replica.
+      replica.#consumer?.probe?.start()
       return replica
     } catch (error) {
       const rejection = replica.#validation?.rejection
@@ -325,7 +332,7 @@ export class Replica extends EventEmitter<Events> {
       const listeners = this.#consumer?.listeners
       if (listeners?.release(buffer) !== true) return
       if (this.#buffers.has(buffer) && !buffer.isEmpty) listeners.hold(buffer, taken)
-      this.#reporter.request()
+      this.#handleApplied()
     }
     const end = async (): Promise<IteratorReturnResult<undefined>> => {
       this.#buffers.delete(buffer)
@@ -374,7 +381,7 @@ export class Replica extends EventEmitter<Events> {
   confirm (revision: number): void {
     assertInteger('The revision', revision)
     this.#consumer?.confirm(revision)
-    this.#reporter.request()
+    this.#handleApplied()
   }
 
   /**
@@ -467,6 +474,7 @@ export class Replica extends EventEmitter<Events> {
   async close (ending?: Ending): Promise<void> {
     // As a callback, this method can get any argument, such as null.
     const reported = this.#reporter.close({ endedBy: ending?.endedBy })
+    this.#consumer?.probe?.stop()
     this.#closing.abort()
     this.#publish('closed', this.#problem)
     await Promise.all([this.#file?.close(), reported])
@@ -589,6 +597,11 @@ export class Replica extends EventEmitter<Events> {
       this.#reporter.request()
     })))
     listeners.end(call)
+    this.#handleApplied()
+  }
+
+  #handleApplied (): void {
+    this.#consumer?.probe?.checkChange()
     this.#reporter.request()
   }
 
