@@ -14,6 +14,12 @@ export interface Readiness {
   reason?: string
 }
 
+/** With the last times at which the process became unready, and at which it recovered. Else -Infinity. */
+export interface Probe extends Readiness {
+  unreadyAt: number
+  recoveredAt: number
+}
+
 /** A signal from outside has ended the process, or the program has ended by itself after a good start. */
 export const endCauses = ['request', 'program'] as const
 
@@ -100,4 +106,9 @@ export function consumerProblem ({ state, revision, rejected, revoked }: Consume
   if (state === 'silent') return `${revoked ? 'lost its access' : 'stopped reporting'} at revision ${revision}`
   if (rejected === undefined) return `still at revision ${revision}`
   return `${state === 'failed' ? 'failed with' : 'rejects'} revision ${rejected.revision}: ${rejected.reason}`
+}
+
+/** Describes a process that is not ready. The text comes from a reader, so escape it. */
+export function readinessText ({ state, reason }: Readiness): string {
+  return `${state === 'starting' ? 'is starting' : 'is not ready'}${reason ? `: ${reason}` : ''}`
 }

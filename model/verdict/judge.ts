@@ -1,5 +1,5 @@
 import { partiesOf } from './parties.ts'
-import { examine, type Program, type Standing, type State } from './program.ts'
+import { examine, examineJob, hasEndedBefore, type Program, type Standing, type State } from './program.ts'
 import { findingsOf, summaryOf } from './texts.ts'
 import { badCauses, habitsMax, type Facts, type Rules, type Verdict, type VerdictCause } from './types.ts'
 
@@ -15,12 +15,13 @@ interface Objection {
  * result. docs/operating/delivery.md has the rules.
  */
 export function judge (facts: Facts, rules: Rules): Verdict {
-  const programs = partiesOf(facts.processes, facts.writtenAt).map((processes) => examine(processes, facts, rules))
+  const programs = partiesOf(facts.processes, facts.writtenAt)
+    .map((party) => party[0]!.isJob ? examineJob(party, facts) : examine(party, facts, rules))
   const all = programs.flatMap(({ standings }) => standings)
   const objection = findHarm(programs, facts, rules) ?? findDoubtOrReplacement(programs, facts, rules)
   const { cause, suspects = [] } = objection ?? {}
   const isBad = badCauses.some((each) => each === cause)
-  const ended = inState(all, 'left', 'awaited', 'absent', 'lost', 'missing', 'loops')
+  const ended = inState(all, 'left', 'pausing', 'awaited', 'absent', 'lost', 'missing', 'loops')
   const isReturning = ({ process: { end } }: Standing): boolean => end!.how === 'missing' || end!.quietSince > end!.at
   return {
     result: cause === undefined ? 'good' : isBad ? 'bad' : 'unknown',
@@ -38,20 +39,26 @@ export function judge (facts: Facts, rules: Rules): Verdict {
   }
 }
 
-function findHarm (programs: Program[], { now, gaps }: Facts, rules: Rules): Objection | null {
+function findHarm (programs: Program[], { now, writtenAt, processes, gaps }: Facts, rules: Rules): Objection | null {
   const rejecting = inState(programs.flatMap(({ standings }) => standings), 'rejects')
   if (rejecting.length > 0) {
     return { cause: rejecting.every(({ process }) => process.end?.how === 'failed') ? 'failed' : 'rejected', suspects: rejecting }
   }
   // A process that seems lost may have moved to a node about which nothing is known.
-  const harmful: State[] = gaps.length > 0 ? ['loops'] : ['loops', 'lost']
+  const harmful: State[] = gaps.length > 0 ? ['unready', 'loops'] : ['unready', 'loops', 'lost']
   const harmed = beyondTolerance(programs, rules, ({ state }) => harmful.includes(state))
-  if (harmed.some(({ state }) => state === 'loops')) return { cause: 'restarts', suspects: harmed }
-  if (harmed.length > 0) return { cause: harmed.every(({ process }) => process.end!.how === 'left') ? 'vanished' : 'lost', suspects: harmed }
+  if (harmed.length > 0) return { cause: causeOfHarm(harmed), suspects: harmed }
   if (rules.isStrict !== true || gaps.length > 0) return null
-  const lost = programs.flatMap((program) => program.lost).filter(({ end }) => end!.awaitedUntil <= now)
+  const lost = processes.filter((each) => each.end?.how === 'lost' && each.end.awaitedUntil <= now && !each.isJob)
+    .filter((process) => !hasEndedBefore(process, writtenAt))
   const suspects = lost.map((process): Standing => ({ state: 'lost', process, wasUnwell: false, isProven: false }))
-  return suspects.length > 0 ? { cause: 'lost', suspects } : null
+  return suspects.length > 0 ? { cause: causeOfHarm(suspects), suspects } : null
+}
+
+function causeOfHarm (harmed: Standing[]): VerdictCause {
+  if (harmed.some(({ state }) => state === 'unready')) return 'unready'
+  if (harmed.some(({ state, process }) => state === 'loops' || process.end!.reason !== undefined)) return 'restarts'
+  return harmed.every(({ process }) => process.end!.how === 'left') ? 'vanished' : 'lost'
 }
 
 /** One tenant can override a value while the others still depend on the verdict. */
@@ -69,23 +76,26 @@ function findDoubt (programs: Program[], { gaps }: Facts, rules: Rules): Objecti
   if (inDoubt.length > 0) return { cause: 'doubt', suspects: inDoubt }
 
   const tried = programs.filter(({ isTried }) => isTried)
-  const short = beyondTolerance(tried, rules, ({ state }) => state !== 'runs')
-  const unconfirmed = all.filter(({ state, process }) => state === 'late' || (state === 'awaited' && process.values !== 'applied'))
+  const short = beyondTolerance(tried, rules, ({ state }) => state !== 'runs' && state !== 'pausing')
+  const unconfirmed = inState(all, 'late', 'unready', 'awaited').filter(({ process }) => process.values !== 'applied')
   const suspects = [...new Set([...unconfirmed, ...short])]
   const isMissing = ({ process }: Standing): boolean => process.end?.how === 'missing'
   if (gaps.length > 0 || suspects.some(isMissing)) return { cause: 'incomplete', suspects }
-  if (suspects.length > 0) return { cause: suspects.some(({ process }) => process.end === undefined) ? 'late' : 'absent', suspects }
+  const present = suspects.filter(({ process }) => process.end === undefined)
+  if (present.some(({ process }) => process.probe?.state !== 'starting')) return { cause: 'late', suspects }
+  if (suspects.length > 0) return { cause: present.length > 0 ? 'starting' : 'absent', suspects }
 
   const running = inState(all, 'runs')
   const { consumersMin = 0, bakeMs, watchedMs } = rules
   // If there was a program, its absence is no success.
-  const others = inState(all, 'left', 'unwell', 'starting')
-  if (running.length === 0 && others.length > 0) return { cause: 'ended', suspects: others }
+  const others = inState(all, 'left', 'unwell', 'starting', 'unready')
+  const occupied = inState(all, 'runs', 'pausing')
+  if (occupied.length === 0 && others.length > 0) return { cause: 'ended', suspects: others }
   if (running.length < consumersMin) return { cause: 'too-few', suspects: [] }
 
   const unproven = beyondTolerance(tried, rules, ({ isProven }) => !isProven)
   const proven = running.filter(({ isProven }) => isProven)
-  const hasProof = proven.length >= Math.max(consumersMin, Math.min(1, running.length))
+  const hasProof = proven.length >= Math.max(consumersMin, Math.min(1, occupied.length))
   if (watchedMs >= bakeMs && unproven.length === 0 && hasProof) return null
   return { cause: 'baking', suspects: watchedMs < bakeMs ? [] : running.filter(({ isProven }) => !isProven) }
 }

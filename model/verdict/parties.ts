@@ -4,10 +4,10 @@ import type { Process } from './types.ts'
 /**
  * Divides processes into the groups that count for themselves: by program, and within a program by owner. So a reader
  * that invents consumers cannot outvote the real ones. Owners with one process count together, because each host can
- * have an identity of its own.
+ * have an identity of its own. A job can have the name of a service.
  */
 export function partiesOf<Member extends Process> (processes: Member[], writtenAt: number): Member[][] {
-  return [...groupBy(processes, ({ program }) => program).values()].flatMap((program) => {
+  return [...groupBy(processes, ({ program, isJob }) => isJob ? `job ${program}` : program).values()].flatMap((program) => {
     const owned = [...groupBy(program, ({ owner }) => owner).values()]
     if (owned.length === 1) return owned
     const hasSeveral = (own: Member[]): boolean => (

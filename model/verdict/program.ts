@@ -2,20 +2,17 @@
 import { placesOf, type Place } from './places.ts'
 import type { Facts, Habit, Process, Rules } from './types.ts'
 
-/** A place that has been empty for this time is not about to be filled. */
+/** A place that has been empty or unready for this time is not about to recover. */
 export const absentMs = 30_000
 
-/** A process that ends sooner without a goodbye has crashed. */
+/** A process that ends sooner without a goodbye has crashed. One that was unready must be ready for this time. */
 const shortLifeMs = 60_000
 
 /** A crash that is this much older than the write says nothing about the values before it. */
 const recentMs = 15 * 60_000
 
-/** A process that runs longer is not a job. */
-export const jobMsMax = 30 * 60_000
-
-/** The first early end can be a deployment, and the second one its rollback. */
-const loopEnds = 3
+/** After this time, the rosters can lack the processes from the time of the write. */
+const rememberedMs = 30 * 60_000
 
 /** After the write, this time is enough for a new or unwell process to show whether it accepts the values. */
 const reactionMs = 10_000
@@ -24,17 +21,18 @@ const reactionMs = 10_000
 const skewMs = 250
 
 export type State =
-  /** These count for or against the write. */
-  'runs' | 'late' | 'starting' | 'rejects' | 'replaced' | 'loops' | 'awaited' | 'absent' | 'lost' | 'missing' |
+  /** These count for or against the write. `pausing` has ended as usual, and `starting` is not ready yet, or again. */
+  'runs' | 'pausing' | 'late' | 'starting' | 'unready' | 'rejects' | 'replaced' | 'loops' |
+  'awaited' | 'absent' | 'lost' | 'missing' |
   /** These do not count. `gone` was lost before the write. */
   'left' | 'unwell' | 'gone'
 
 export interface Standing {
   state: State
-  /** The last process, or the one that rejects the values. */
+  /** The last process, or the one that gives the reason. */
   process: Process
   wasUnwell: boolean
-  /** The process runs with the values, and has done so for long enough. */
+  /** The place has had the values for long enough. */
   isProven: boolean
 }
 
@@ -42,12 +40,8 @@ export interface Program {
   standings: Standing[]
   /** The program ran at the time of the write. */
   isTried: boolean
-  /** Its processes run for a short time, with pauses in between. */
-  isJob: boolean
   /** The number of places that were unwell, if they were the majority and one of them is well since the write. */
   repaired: number
-  /** The processes that have ended without a goodbye since the write. */
-  lost: Process[]
   /** Undefined if nothing ended before the write. */
   habit: Habit | undefined
 }
@@ -60,12 +54,26 @@ export function examine (processes: Process[], facts: Facts, rules: Rules): Prog
   return new Examination(relevant.length > 0 ? relevant : processes, facts, rules).result()
 }
 
+/** A job counts only if its last result is a failure with the values, and the run before the write had none. */
+export function examineJob (runs: Process[], { writtenAt }: Facts): Program {
+  const results = runs.filter(({ end, values }) => end?.how === 'left' || end?.how === 'failed' || values === 'rejected')
+    .sort((a, b) => a.reportedAt - b.reportedAt)
+  const wasFailing = results.findLast(({ reportedAt }) => reportedAt < writtenAt)?.rejected !== undefined
+  const failed = results.slice(-1).filter(({ values }) => values === 'rejected' && !wasFailing)
+  const standings = failed.map((process): Standing => ({ state: 'rejects', process, wasUnwell: false, isProven: false }))
+  return { standings, isTried: false, repaired: 0, habit: undefined }
+}
+
 export function isCrash ({ startedAt, end }: Process): boolean {
-  return end?.how === 'lost' && end.at - startedAt < shortLifeMs
+  return end?.how === 'lost' && (end.reason !== undefined || end.at - startedAt < shortLifeMs)
+}
+
+export function hasEndedBefore ({ end }: Process, writtenAt: number): boolean {
+  if (end === undefined || end.how === 'missing') return false
+  return end.at <= writtenAt - (end.how === 'lost' ? skewMs : 0)
 }
 
 class Examination {
-  readonly #processes: Process[]
   readonly #facts: Facts
   readonly #rules: Rules
   readonly #places: Place[]
@@ -77,7 +85,6 @@ class Examination {
 
   constructor (processes: Process[], facts: Facts, rules: Rules) {
     const { places, handedOver } = placesOf(processes, facts.writtenAt)
-    this.#processes = processes
     this.#facts = facts
     this.#rules = rules
     this.#places = places
@@ -85,9 +92,8 @@ class Examination {
     this.#given = rules.habits?.find(({ program }) => program === processes[0]!.program)
     this.#usual = this.#given ?? this.#usualOfProgram()
     this.#hasRunner = processes.some(({ end, values }) => end === undefined && values === 'applied')
-    // In a long stage, the roster forgets the processes from the time of the write.
     this.#isTried = this.#given !== undefined || processes.some((process) => (
-      this.#wasInTouch(process) && (process.startedAt <= facts.writtenAt || this.#lifeOf(process) > jobMsMax)))
+      this.#wasInTouch(process) && (process.startedAt <= facts.writtenAt || this.#lifeOf(process) > rememberedMs)))
   }
 
   result (): Program {
@@ -97,53 +103,48 @@ class Examination {
     for (const each of standings.filter(({ state }) => state === 'loops').slice(0, Math.max(0, forgotten))) {
       each.state = 'unwell'
     }
-    if (this.#hasVanished(standings)) {
-      for (const each of standings) if (each.state === 'left') each.state = this.#absenceOf(each.process)
-    }
+    for (const each of this.#vanishedOf(standings)) each.state = this.#absenceOf(each.process)
     const present = standings.filter(({ state, wasUnwell }) => state !== 'gone' || wasUnwell)
     const isRepaired = 2 * unwell.length > present.length &&
       this.#places.some((place) => this.#wasUnwell(place) && this.#isSettled(place, Infinity))
     const hasHabit = this.#isTried && (this.#usual.lifeMs !== undefined || unwell.length > 0)
-    const habit = { program: this.#processes[0]!.program, ...this.#usual, unwell: unwell.length }
+    const habit = { program: this.#places[0]![0]!.program, ...this.#usual, unwell: unwell.length }
     return {
       standings,
       isTried: this.#isTried,
-      isJob: this.#isJob(),
       repaired: isRepaired ? unwell.length : 0,
-      lost: this.#processes.filter((process) => process.end?.how === 'lost' && !this.#hasEndedBefore(process)),
       habit: this.#given ?? (hasHabit ? habit : undefined),
     }
   }
 
-  /** Returns null for a place that says nothing, such as that of a job between its runs. */
+  /** Returns null for a place that says nothing, such as one that was given up before the write. */
   #standingOf (place: Place): Standing | null {
     const { now, isRepeat } = this.#facts
     const { bakeMs, watchedMs, isStrict } = this.#rules
     const last = place.at(-1)!
     const wasUnwell = this.#wasUnwell(place)
-    const isStillUnwell = (): boolean => (
-      (last.rejected !== undefined && last.end === undefined) || this.#stateOf(place) === 'loops')
-    const isExcused = wasUnwell && isStrict !== true && !(isRepeat && isStillUnwell())
-    const rejecting = isRepeat ? this.#stillRejecting(last) : place.findLast(({ values }) => values === 'rejected')
+    const ownState = this.#stateOf(place)
+    // A pipeline that runs again must not succeed because its first attempt has already written the values.
+    const isStillUnwell = (last.rejected !== undefined && last.end === undefined) || ownState === 'loops' || ownState === 'unready'
+    const isExcused = wasUnwell && isStrict !== true && !(isRepeat && isStillUnwell)
+    const witnesses = isRepeat ? [last].filter(({ end }) => end === undefined || end.how === 'failed') : place
+    const rejecting = witnesses.findLast(({ values }) => values === 'rejected')
     if (rejecting !== undefined && !(isExcused && this.#hasRunner)) {
       return { state: 'rejects', process: rejecting, wasUnwell, isProven: false }
     }
-    const state = isExcused ? this.#stateOfUnwell(place) : this.#stateOf(place)
+    const state = isExcused ? this.#stateOfUnwell(place) : ownState
     const hasLastReport = bakeMs === 0 || last.reportedAt >= now - (watchedMs - bakeMs)
-    const isProven = state === 'runs' && hasLastReport && this.#isSettled(place, bakeMs)
-    return state === null ? null : { state, process: last, wasUnwell, isProven }
-  }
-
-  /** A pipeline that runs again must not succeed because its first attempt has already written the values. */
-  #stillRejecting (last: Process): Process | undefined {
-    const isCurrent = last.end === undefined || last.end.how === 'failed'
-    return last.values === 'rejected' && isCurrent ? last : undefined
+    const isProven = hasLastReport && (state === 'pausing' || (state === 'runs' && this.#isSettled(place, bakeMs)))
+    const crashed = state === 'loops' ? place.findLast(({ end }) => end?.reason !== undefined) : undefined
+    return state === null ? null : { state, process: crashed ?? last, wasUnwell, isProven }
   }
 
   #stateOf (place: Place): State | null {
     const last = place.at(-1)!
     const earlyEnds = this.#earlyEndsOf(place)
-    if (earlyEnds.length >= loopEnds && !this.#isSettled(place, Infinity)) return 'loops'
+    // An end without a reason can be a deployment, and a second one its rollback.
+    const isLoop = earlyEnds.length >= 3 || earlyEnds.filter(({ end }) => end!.reason !== undefined).length >= 2
+    if (isLoop && !this.#isSettled(place, Infinity)) return 'loops'
     if (last.end === undefined) return this.#stateOfRunning(last)
     if (last.failedLater === true && this.#facts.now >= last.end.awaitedUntil) return 'unwell'
     if (!this.#wasInTouch(last)) return last.end.how === 'left' || !this.#isRecent(last) ? null : 'gone'
@@ -152,14 +153,19 @@ class Examination {
     const shortLives = earlyEnds.filter((process) => this.#timeWithValues(process) < shortLifeMs)
     if (last.end.how !== 'left' || shortLives.length > 1) return this.#absenceOf(last)
     // A supervisor may be about to restart a program that has said goodbye in its handler for fatal errors.
-    return this.#facts.now - last.end.at < Math.min(absentMs, this.#rules.bakeMs) ? 'absent' : 'left'
+    if (this.#facts.now - last.end.at >= Math.min(absentMs, this.#rules.bakeMs)) return 'left'
+    return earlyEnds.length === 0 ? 'pausing' : 'absent'
   }
 
-  #stateOfRunning ({ values, startedAt }: Process): State {
-    if (values === 'applied' || (values === 'superseded' && this.#rules.bakeMs === 0)) return 'runs'
-    if (values === 'superseded' || values === 'skipped') return 'replaced'
+  #stateOfRunning ({ values, startedAt, probe }: Process): State {
+    const { now, writtenAt } = this.#facts
+    if (values === 'skipped' || (values === 'superseded' && this.#rules.bakeMs > 0)) return 'replaced'
+    const hasConfirmed = values === 'applied' || values === 'superseded'
+    // A process that has never been ready with the values has had its own timeout.
+    if (probe?.state === 'unready') return !hasConfirmed || now - probe.unreadyAt >= absentMs ? 'unready' : 'starting'
+    if (hasConfirmed) return probe?.state === 'starting' ? 'starting' : 'runs'
     // In a large program, some process is always starting.
-    return values === 'late' && startedAt > this.#facts.writtenAt + reactionMs ? 'starting' : 'late'
+    return values === 'late' && startedAt > writtenAt + reactionMs ? 'starting' : 'late'
   }
 
   #stateOfUnwell (place: Place): State {
@@ -173,35 +179,22 @@ class Examination {
   }
 
   #absenceOf (process: Process): State {
-    const { now } = this.#facts
+    const { now, writtenAt } = this.#facts
     const { how, quietSince, awaitedUntil } = process.end!
     if (now < awaitedUntil) return 'awaited'
     if (how === 'missing') return 'missing'
     if (now - quietSince < absentMs) return 'absent'
-    return this.#hasEndedBefore(process) ? 'gone' : 'lost'
+    return hasEndedBefore(process, writtenAt) ? 'gone' : 'lost'
   }
 
-  /** All processes have said goodbye, and they were no jobs that have used the values. */
-  #hasVanished (standings: Standing[]): boolean {
-    if (standings.some(({ state }) => state !== 'left' && state !== 'gone')) return false
-    const left = standings.filter(({ state }) => state === 'left')
-    if (left.some(({ process }) => process.values !== 'applied')) return true
-    if (left.length > 1 && this.#usual.lifeMs === undefined) return true
-    return this.#isService()
-  }
-
-  #isService (): boolean {
-    const wasRefilled = (place: Place): boolean => place.some((process, at) => (
-      at + 1 < place.length && this.#hasEndedBefore(process) &&
-      this.#pauseAfter(process, place[at + 1]) < Math.min(absentMs, this.#lifeOf(process))))
-    return this.#processes.some((process) => this.#lifeOf(process) > jobMsMax) || this.#places.some(wasRefilled)
-  }
-
-  #isJob (): boolean {
-    const ended = this.#places.map((place) => place.filter(({ end }) => end !== undefined))
-    const runs = ended.filter(({ length }) => length > 1).flat()
-    const longestMs = runs.reduce((longest, run) => Math.max(longest, this.#lifeOf(run)), 0)
-    return runs.length > 0 && !this.#isService() && this.#processes.every((each) => this.#lifeOf(each) <= 2 * longestMs)
+  /** Returns the places of a program that has left as a whole, without a request, and not as it did before the write. */
+  #vanishedOf (standings: Standing[]): Standing[] {
+    if (standings.some(({ state }) => state !== 'left' && state !== 'gone')) return []
+    const left = standings.filter(({ state, process }) => state === 'left' && process.end!.isRequested !== true)
+    const isUnusual = this.#usual.lifeMs === undefined && (left.length > 1 || left[0]?.process.values !== 'applied')
+    const wasRefilled = (place: Place): boolean => place.slice(0, -1).some((process, at) => (
+      hasEndedBefore(process, this.#facts.writtenAt) && this.#pauseAfter(process, place[at + 1]) < reactionMs))
+    return isUnusual || this.#places.some(wasRefilled) ? left : []
   }
 
   #wasUnwell (place: Place): boolean {
@@ -209,37 +202,40 @@ class Examination {
     const atWrite = place.findLast(({ startedAt }) => startedAt <= writtenAt)
     if (atWrite === undefined) return false
     if (atWrite.wasUnwell) return true
-    const at = place.findLastIndex((process) => this.#hasEndedBefore(process))
+    const at = place.findLastIndex((process) => hasEndedBefore(process, writtenAt))
     const previous = place[at]
     const hasCrashedTwice = previous?.end!.how === 'lost' && at > 0 && place[at - 1]!.end!.how !== 'left'
     if (!hasCrashedTwice || !this.#isRecent(previous)) return false
     const lifeMs = this.#lifeOf(previous)
     const hasOutlived = atWrite !== previous && writtenAt - atWrite.startedAt > 2 * lifeMs
-    // A job that never says goodbye looks like a crash loop with pauses.
+    // The place was down for most of the time, or its processes did not last.
     return !hasOutlived && (lifeMs < shortLifeMs || this.#pauseAfter(previous, place[at + 1]) > lifeMs)
   }
 
-  /** Returns true if the process runs with the values, and has lived twice as long as those that ended early. */
+  /** Returns true if the process is ready with the values, and has been for twice as long as those that ended early. */
   #isSettled (place: Place, enoughMs: number): boolean {
     const last = place.at(-1)!
     if (last.end !== undefined || this.#stateOfRunning(last) !== 'runs') return false
     const { writtenAt } = this.#facts
+    const { unreadyAt = -Infinity, recoveredAt = -Infinity } = last.probe ?? {}
     const crashed = this.#wasUnwell(place) && place.at(-2)?.end!.how === 'lost' ? [this.#lifeOf(place.at(-2)!)] : []
-    const early = this.#earlyEndsOf(place).slice(-loopEnds).map((process) => this.#timeWithValues(process))
-    const longestMs = Math.max(0, ...crashed, ...early)
-    return Math.max(0, last.reportedAt - Math.max(last.startedAt, writtenAt)) >= Math.min(enoughMs, 2 * longestMs)
+    const early = this.#earlyEndsOf(place).slice(-3).map((process) => this.#timeWithValues(process))
+    const neededMs = Math.max(unreadyAt > writtenAt ? shortLifeMs : 0, 2 * Math.max(0, ...crashed, ...early))
+    const readyMs = Math.max(0, last.reportedAt - Math.max(last.startedAt, writtenAt, recoveredAt))
+    return readyMs >= Math.min(enoughMs, neededMs)
   }
 
   /** Returns the last processes of a place that have all ended sooner, or in another way, than before the write. */
   #earlyEndsOf (place: Place): Process[] {
     // Only a successor proves that a silent process has ended.
-    const ended = place.filter(({ end }, at) => end !== undefined && (at < place.length - 1 || end.how === 'left'))
+    const ended = place.filter(({ end }, at) => (
+      end !== undefined && (at < place.length - 1 || end.how === 'left' || end.reason !== undefined)))
     if (ended.length === 0) return []
     const own = this.#usualOf(place)
     const { lifeMs = Infinity, saysGoodbye = false } = own.lifeMs === undefined ? this.#usual : own
     const isOrdinary = (process: Process): boolean => {
-      if (this.#hasEndedBefore(process) || this.#handedOver.has(process) || process.failedLater === true) return true
-      if (process.end!.how === 'missing') return true
+      if (hasEndedBefore(process, this.#facts.writtenAt) || process.failedLater === true) return true
+      if (process.end!.how === 'missing' || this.#handedOver.has(process)) return true
       const hasLeft = process.end!.how === 'left'
       if (hasLeft && !this.#isTried) return true
       return hasLeft === saysGoodbye && !(this.#isTried && isCrash(process)) && this.#lifeOf(process) >= lifeMs / 3
@@ -248,7 +244,7 @@ class Examination {
   }
 
   #usualOf (place: Place): Usual {
-    const ended = place.filter((process) => this.#hasEndedBefore(process))
+    const ended = place.filter((process) => hasEndedBefore(process, this.#facts.writtenAt))
     if (ended.length === 0) return {}
     const meanMs = ended.reduce((sum, process) => sum + this.#lifeOf(process), 0) / ended.length
     const next = place[ended.length]
@@ -271,14 +267,9 @@ class Examination {
     return (next?.startedAt ?? this.#facts.writtenAt) - process.end!.at
   }
 
-  #hasEndedBefore ({ end }: Process): boolean {
-    if (end === undefined || end.how === 'missing') return false
-    return end.at <= this.#facts.writtenAt - (end.how === 'lost' ? skewMs : 0)
-  }
-
   /** Returns false if it was known at the time of the write that the process had ended. */
   #wasInTouch (process: Process): boolean {
-    return !this.#hasEndedBefore(process) || process.end!.awaitedUntil > this.#facts.writtenAt
+    return !hasEndedBefore(process, this.#facts.writtenAt) || process.end!.awaitedUntil > this.#facts.writtenAt
   }
 
   #isRecent ({ end }: Process): boolean {

@@ -1,5 +1,6 @@
 /* The words of a verdict. They contain names that readers have chosen. */
 import { count } from '../../lib/amounts.ts'
+import { readinessText } from '../consumer.ts'
 import type { Standing, State } from './program.ts'
 import type { Findings, Process } from './types.ts'
 
@@ -10,10 +11,12 @@ const namesMax = 3
 const clauses: Array<[State[], string, string]> = [
   [['rejects'], 'rejects it', 'reject it'],
   [['loops'], 'keeps restarting', 'keep restarting'],
+  [['unready'], 'is not ready', 'are not ready'],
+  [['starting'], 'is starting', 'are starting'],
   [['replaced'], 'has a later value', 'have a later value'],
-  [['late', 'starting'], 'does not have it yet', 'do not have it yet'],
+  [['late'], 'does not have it yet', 'do not have it yet'],
   [['missing'], 'cannot be reached', 'cannot be reached'],
-  [['left', 'awaited', 'absent', 'lost'], 'has left', 'have left'],
+  [['left', 'pausing', 'awaited', 'absent', 'lost'], 'has left', 'have left'],
   [['unwell'], 'has another problem', 'have another problem'],
 ]
 
@@ -34,6 +37,7 @@ export function summaryOf (standings: Standing[]): string {
 
 function shownState ({ state, process }: Standing): State {
   if (state === 'late' && process.rejected !== undefined) return 'unwell'
+  if (state === 'late' || state === 'starting') return process.probe?.state === 'ready' ? 'late' : process.probe?.state ?? 'late'
   return state === 'awaited' && process.end!.how === 'missing' ? 'missing' : state
 }
 
@@ -59,12 +63,14 @@ export function rejectionText ({ revision, reason, trial }: NonNullable<Process[
   return `${hasFailed ? 'failed with' : 'rejects'} revision ${revision}: ${reason}`
 }
 
-function problemOf ({ state, process: { end, rejected, revision, revoked, values } }: Standing): string {
+function problemOf ({ state, process: { end, probe, rejected, revision, revoked, values } }: Standing): string {
+  if (end?.reason !== undefined) return `${state === 'loops' ? 'keeps crashing' : 'has crashed'}: ${end.reason}`
   if (state === 'loops') return 'ends again after each restart'
   if (state === 'runs') return 'has not reported since the end of the time, or has just restarted'
   if (state === 'replaced') return `has gone on to revision ${revision}`
   const isRejecting = rejected !== undefined && (end === undefined || end.how === 'failed' || state === 'rejects')
   if (isRejecting) return rejectionText(rejected, end?.how === 'failed')
+  if (end === undefined && probe !== undefined && probe.state !== 'ready') return readinessText(probe)
   if (end === undefined) return values === 'applied' ? 'was already restarting before the write' : `still at revision ${revision}`
   if (end.how === 'missing') return 'was connected to a node that is down or has restarted'
   if (end.how === 'left') return `ended at revision ${revision}`

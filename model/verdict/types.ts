@@ -1,5 +1,5 @@
 /* The input and the result of `judge`. Times are in milliseconds, on any one clock. */
-import type { Readiness } from '../consumer.ts'
+import type { Probe } from '../consumer.ts'
 
 export interface Instance {
   /** The name of the tenant. */
@@ -16,12 +16,10 @@ export interface End {
   quietSince: number
   /** Until this time, the process is probably reconnecting. */
   awaitedUntil: number
-}
-
-export interface Probe extends Readiness {
-  /** The last time at which the process became unready, and at which it recovered. Else -Infinity. */
-  unreadyAt: number
-  recoveredAt: number
+  /** With `left`: the process was asked to stop. */
+  isRequested?: boolean
+  /** With `lost`: the process has reported its crash, and does not blame the values. */
+  reason?: string
 }
 
 /** One run of a consumer. */
@@ -40,7 +38,7 @@ export interface Process extends Instance {
    * write replaced one. `skipped`: it has gone on to that write without them.
    */
   values: 'applied' | 'late' | 'rejected' | 'doubt' | 'superseded' | 'skipped'
-  /** It rejected the values before the write, or lacked them for long. */
+  /** Before the write, it rejected its values, lacked them for long, or was unready. */
   wasUnwell: boolean
   /** It has ended before the write, and its values have changed in between. */
   isOutdated?: boolean
@@ -89,9 +87,9 @@ export interface Facts {
 
 export const verdictResults = ['good', 'bad', 'unknown'] as const
 
-export const badCauses = ['rejected', 'failed', 'restarts', 'lost', 'vanished'] as const
+export const badCauses = ['rejected', 'failed', 'restarts', 'lost', 'vanished', 'unready'] as const
 export const verdictCauses = [
-  ...badCauses, 'replaced', 'doubt', 'late', 'incomplete', 'absent', 'ended', 'too-few', 'baking',
+  ...badCauses, 'replaced', 'doubt', 'late', 'starting', 'incomplete', 'absent', 'ended', 'too-few', 'baking',
 ] as const
 
 export type VerdictCause = typeof verdictCauses[number]

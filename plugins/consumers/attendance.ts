@@ -1,6 +1,7 @@
 import { Slices } from '../../lib/pacing/slices.ts'
+import type { Probe } from '../../model/consumer.ts'
 import { sharePart } from '../../model/trial.ts'
-import type { End, Probe } from '../../model/verdict/types.ts'
+import type { End } from '../../model/verdict/types.ts'
 import type { Progress } from './recorder.ts'
 import { missedReportsMax, type Report } from './reports.ts'
 import type { Rosters, Sightings } from './rosters.ts'
@@ -154,7 +155,7 @@ export class Attendance {
     const report = Object.assign({}, newest.report!, { revision }, firstRejectionOf(sightings, revision))
     const presence: Presence = { key, startedAt, reportedAt, report, trail, recovery, end: undefined }
     presence.probe = probeOf(newest, sightings)
-    if (report.stopped && !isFresh) presence.end = endAt(report.failed ? 'failed' : 'left', newest.endedAt!)
+    if (report.stopped && !isFresh) Object.assign(presence, reportedEndOf(report, newest.endedAt!))
     else if (revoked && !isFresh) Object.assign(presence, { revoked, end: endAt('lost', newest.endedAt!) })
     else presence.end = this.cutOf(key, reportedAt)
     if (presence.end !== undefined || isRunning) return presence
@@ -187,6 +188,15 @@ export class Attendance {
 
 function endAt (how: End['how'], at: number): End {
   return { how, at, quietSince: at, awaitedUntil: at }
+}
+
+/** A crash rejects nothing, so its reason moves from the report to the end. */
+function reportedEndOf (report: Report, at: number): Pick<Presence, 'report' | 'end'> {
+  if (!report.failed) return { report, end: { ...endAt('left', at), isRequested: report.endedBy === 'request' } }
+  if (report.endedBy !== 'program' || report.job) return { report, end: endAt('failed', at) }
+  const { rejected, firstRejected, ...rest } = report
+  const { revision, reason, trial } = rejected!
+  return { report: { ...rest, revision, ...trial !== undefined && { trial } }, end: { ...endAt('lost', at), reason } }
 }
 
 function withTrial (presence: Presence, sightings: Sightings, responding: ReadonlySet<Roster>): Presence {

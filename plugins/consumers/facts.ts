@@ -1,5 +1,6 @@
 /* Relates the processes in the rosters to one write, as the input of the verdict. */
 import { Slices } from '../../lib/pacing/slices.ts'
+import type { Probe } from '../../model/consumer.ts'
 import type { Process } from '../../model/verdict/types.ts'
 import { ownerOf } from '../fairness/owner.ts'
 import type { Presence } from './attendance.ts'
@@ -48,7 +49,8 @@ export async function processesOf (
       const rejected = revoked ? undefined : report.rejected
       const values = await valuesOf(presence, survey, write)
       if (values === null) continue
-      const canBeStuck = values === 'late' && end === undefined && startedAt < writtenAt - stuckMs
+      const { probe } = presence
+      const canBeStuck = values === 'late' && end === undefined && startedAt < writtenAt - stuckMs && probe?.state !== 'starting'
       const isStuck = canBeStuck && await survey.lacksChangeBefore(report, write.writtenAt - stuckMs)
       const hadTrial = sentTrial !== undefined
       const hasCrashed = end?.how === 'lost' && end.at < writtenAt
@@ -61,10 +63,11 @@ export async function processesOf (
         startedAt,
         reportedAt,
         end,
-        probe: presence.probe,
+        // The rollout of a trial judges the readiness with it.
+        probe: hadTrial ? undefined : probe,
         isJob: report.job,
         values,
-        wasUnwell: isStuck || (!revoked && wasRejecting(presence, since)),
+        wasUnwell: isStuck || wasUnready(probe, writtenAt) || (!revoked && wasRejecting(presence, since)),
         isOutdated: hasCrashed && (hadTrial || (since < until && await survey.lacksChangeBefore(report, Infinity))),
         failedLater: (end?.how === 'failed' && revision >= until && write.isLeased !== true) ||
           (hadTrial && end !== undefined && end.how !== 'missing' && end.at > writtenAt),
@@ -84,6 +87,9 @@ async function valuesOf (
   if (end !== undefined && (report.rejected === undefined || revoked)) {
     return await survey.concerns(report) ? report.revision >= until ? 'applied' : 'late' : null
   }
+  // A job gets no second chance with later values, so its failure counts against each write that it had.
+  const hasFailedAsJob = report.job === true && end?.how === 'failed' && report.rejected!.revision >= until
+  if (hasFailedAsJob) return await survey.concerns(report) ? 'rejected' : null
   const progress = await survey.progressOf(report)
   if (progress === null) return null
   if (progress.rejects) return 'rejected'
@@ -92,6 +98,11 @@ async function valuesOf (
   if (progress.marks?.replaced) return await survey.hadValues(report, trail) ? 'superseded' : 'skipped'
   if (progress.lag.count === 0) return 'applied'
   return report.revision < until && (report.rejected?.revision ?? 0) > since ? 'doubt' : 'late'
+}
+
+function wasUnready (probe: Probe | undefined, writtenAt: number): boolean {
+  if (probe === undefined || probe.unreadyAt >= writtenAt) return false
+  return probe.state === 'unready' || probe.recoveredAt > writtenAt
 }
 
 function wasRejecting ({ report: { rejected, firstRejected = Infinity }, recovery }: Presence, since: number): boolean {

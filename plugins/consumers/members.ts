@@ -11,7 +11,7 @@ import { programOf } from './sighting.ts'
 import { groupsOf } from './survey.ts'
 import { TenantSurvey } from './tenant-survey.ts'
 
-/** A process, without relation to a write. With `wasUnwell`, it rejects committed values or lacks them for long. */
+/** A process, without relation to a write. With `wasUnwell`, it is unready, or lacks or rejects committed values. */
 export interface Member extends Process, Pick<Presence, 'pick' | 'sentTrial' | 'trialAt' | 'isOpening' | 'lacksStream'> {
   tenantId: number
   inherit: boolean
@@ -40,8 +40,10 @@ export async function membersOf (presences: Presence[], context: Omit<ReadingCon
       const { report, startedAt, reportedAt, end, revoked, pick, sentTrial, trialAt, isOpening, lacksStream } = presence
       const { name, instance, revision, rejected, inherit, collections, trial } = report
       const refused = refusedParts(report)
-      const canBeStuck = end === undefined && revision < lastRevision && startedAt < stuckBefore
+      const readiness = presence.probe?.state
+      const canBeStuck = end === undefined && revision < lastRevision && startedAt < stuckBefore && readiness !== 'starting'
       const lacking = canBeStuck ? (await survey.progressOf(report))!.lag.first : undefined
+      const rejectsCommitted = rejected !== undefined && refused.length === 0
       members.push({
         tenant: tenant.name,
         tenantId: tenant.id,
@@ -55,7 +57,7 @@ export async function membersOf (presences: Presence[], context: Omit<ReadingCon
         probe: presence.probe,
         isJob: report.job,
         values: 'applied',
-        wasUnwell: (rejected !== undefined && refused.length === 0) || (lacking?.timestamp ?? Infinity) < stuckBefore,
+        wasUnwell: rejectsCommitted || readiness === 'unready' || (lacking?.timestamp ?? Infinity) < stuckBefore,
         revision,
         rejected,
         revoked,
