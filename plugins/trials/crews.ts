@@ -5,8 +5,9 @@
 import { groupBy } from '../../lib/group-by.ts'
 import { partsOf, trialLimits, type Trial, type UntriedCause } from '../../model/trial.ts'
 import { partiesOf } from '../../model/verdict/parties.ts'
-import { examine, type Program } from '../../model/verdict/program.ts'
+import { absentMs, examine, isCrash, type Program } from '../../model/verdict/program.ts'
 import type { Habit, Process } from '../../model/verdict/types.ts'
+import { stuckMs } from '../consumers/facts.ts'
 import type { Member } from '../consumers/members.ts'
 
 /** A process with its forks. They get a trial together. */
@@ -42,10 +43,12 @@ export interface Crew {
   opening: Unit[]
   /** Running without a place, and unable to get one. They get only the last write. */
   untried: Array<{ member: Member, cause: UntriedCause }>
-  /** Processes are reconnecting, and none is running. */
+  /** No process can get the trial now, but some are reconnecting or have just become unready. */
   isAwaited: boolean
-  /** A quarter of the processes without the trial have crashed since its start. */
+  /** A quarter of the processes without the trial have crashed or been unready since its start. */
   isDisturbed: boolean
+  /** No process runs, and some without the trial have said goodbye since its start. */
+  isScaledToZero: boolean
   /** Has `lifeMs` and `saysGoodbye` only if the processes usually end by themselves. */
   habit: Omit<Habit, 'program'>
 }
@@ -109,7 +112,11 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
   const fit = [...units.values()].filter((unit) => isRunning(unit) && !excluded.has(unit.pick))
 
   const habit = habitOf(members, examined, startedAt, now)
-  const usuallyKeepsRunning = habit.lifeMs === undefined
+  const others = control.filter(({ sentTrial }) => sentTrial === undefined)
+  const hasLeft = ({ end }: Member): boolean => end?.how === 'left' && end.at > startedAt
+  const mayRecover = ({ probe }: Member): boolean => (
+    probe?.state === 'unready' && probe.unreadyAt > now - stuckMs)
+  const isReconnecting = running.length === 0 && expectsReturn(examined, now)
   return {
     program: members[0]!.program,
     sample: members[0]!,
@@ -118,8 +125,9 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
     free: fit.filter(({ head }) => !head.isOpening).sort(byPreference),
     opening: fit.filter(({ head }) => head.isOpening),
     untried,
-    isAwaited: running.length === 0 && expectsReturn(examined, now),
-    isDisturbed: usuallyKeepsRunning && hasCrashesWithoutTrial(control, startedAt),
+    isAwaited: isReconnecting || (fit.length === 0 && running.some(mayRecover)),
+    isDisturbed: hasFailures(others, startedAt, habit),
+    isScaledToZero: running.length === 0 && others.some(hasLeft),
     habit,
   }
 }
@@ -139,10 +147,10 @@ function untriedOf (
   }
 
   function causeOf (member: Member): UntriedCause | undefined {
+    if (member.isJob) return 'job'
     // Only a library that supports trials sends a pick.
     if (member.pick === undefined) return 'library'
     if (oversized.has(member)) return 'too-large'
-    if (examined?.isJob) return 'job'
     if (member.wasUnwell || inUnwellPlace.has(member)) return 'unwell'
     return undefined
   }
@@ -177,9 +185,9 @@ function wasInControlGroupAt (member: Member, time: number): boolean {
   return !isOpening && startedAt <= time && !hadEndedWithTrial
 }
 
-/** Returns true if a well process of a service is reconnecting, and could then get the trial. */
+/** Returns true if a well process is reconnecting, and could then get the trial. */
 function expectsReturn (examined: Program | null, now: number): boolean {
-  if (examined === null || examined.isJob) return false
+  if (examined === null) return false
   return examined.standings.some(({ process, wasUnwell }) => {
     const { end, pick } = process as Member
     if (wasUnwell || pick === undefined || end === undefined) return false
@@ -187,17 +195,19 @@ function expectsReturn (examined: Program | null, now: number): boolean {
   })
 }
 
-/** Returns true if, among the processes without any trial, there is a crash for four survivors. */
-function hasCrashesWithoutTrial (control: Member[], since: number): boolean {
-  let crashes = 0
-  let survivors = 0
-  for (const { end, sentTrial } of control) {
-    if (sentTrial !== undefined) continue
-    const hasCrashed = end?.how === 'lost' || end?.how === 'failed'
-    if (end === undefined) survivors++
-    else if (hasCrashed && end.at > since) crashes++
+/** Returns true if there is a crash or an unready process for every four that have stayed well. */
+function hasFailures (members: Member[], since: number, { lifeMs }: Crew['habit']): boolean {
+  function hasFailed (member: Member): boolean {
+    const { end, probe } = member
+    // The probes of two processes notice an outage at different times.
+    if (end === undefined) return probe !== undefined && probe.unreadyAt > since - absentMs
+    const isUnusualLoss = end.how === 'lost' && (lifeMs === undefined || isCrash(member))
+    return end.at > since && (end.how === 'failed' || isUnusualLoss)
   }
-  return crashes > 0 && 4 * crashes >= survivors
+
+  const failures = members.filter(hasFailed).length
+  const well = members.filter((member) => member.end === undefined && !hasFailed(member)).length
+  return failures > 0 && 4 * failures >= well
 }
 
 /** Examines a program as for a write at `writtenAt`. Returns null if no process had ended then. */
@@ -240,10 +250,11 @@ function byPreference (a: Unit, b: Unit): number {
   return a.pick < b.pick ? -1 : 1
 }
 
-function canaryRankOf ({ sentTrial }: Member): number {
-  if (sentTrial === undefined) return 1
+function canaryRankOf ({ sentTrial, probe }: Member): number {
+  // A process that has never been ready can have a problem of its own.
+  if (sentTrial === undefined) return probe?.state === 'starting' ? 2 : 1
   // Rollouts share their canaries, so that the other processes stay well.
   if (partsOf(sentTrial).length < trialLimits.rollouts) return 0
   // A process with the most trials gets a further one only when another ends.
-  return 2
+  return 3
 }

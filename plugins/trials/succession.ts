@@ -79,8 +79,7 @@ export function moveTrial (crew: Crew, moves: number, now: number): boolean {
 /** Returns true if the lost places of a crew are evidence against the values. */
 export function showsHarm (crew: Crew, now: number): boolean {
   const lost = crew.places.filter((place) => isLost(place, now))
-  // One loss can be an accident, unless the process got the values at its start and crashed.
-  return lost.length > 1 || lost.some(hasCrashedSuccessor)
+  return lost.length > 1 || lost.some(hasCrashed)
 }
 
 /** Returns true if the process of a place has said goodbye. */
@@ -98,8 +97,10 @@ function isLost (place: TrialPlace, now: number): boolean {
   return isAbandoned(place, now) && !hasLeft(place)
 }
 
-function hasCrashedSuccessor ({ picks, unit }: TrialPlace): boolean {
-  return picks.length > 1 && unit !== undefined && isCrash(unit.head)
+/** One loss can be an accident, unless it is a reported crash, or the early one of a successor. */
+function hasCrashed ({ picks, unit }: TrialPlace): boolean {
+  if (unit === undefined) return false
+  return unit.head.end!.reason !== undefined || (picks.length > 1 && isCrash(unit.head))
 }
 
 function placeToMove ({ places }: Crew, moves: number, now: number): TrialPlace | undefined {

@@ -3,8 +3,8 @@ import { isStageOf, type Retry, type Stage } from '../../model/rollout-record.ts
 import type { Setback } from '../../model/rollout/facts.ts'
 import { partsOf, trialPartOf, type Trial } from '../../model/trial.ts'
 import { judge } from '../../model/verdict/judge.ts'
-import { jobMsMax } from '../../model/verdict/program.ts'
-import type { Findings, Habit, Process, Rules, Verdict } from '../../model/verdict/types.ts'
+import type { Findings, Habit, Process, Verdict } from '../../model/verdict/types.ts'
+import type { Timing } from '../../model/verdict/watch.ts'
 import type { Member, Members } from '../consumers/members.ts'
 import { crewsOf, isRunning, type Crew, type Reached, type TrialPlace, type Unit } from './crews.ts'
 import { fillWithSuccessors, hasLeft, isAbandoned, moveTrial, showsHarm } from './succession.ts'
@@ -75,8 +75,7 @@ export class TrialView {
   }
 
   /** Judges the processes that have, or have had, the trial. */
-  judge (rules: Pick<Rules, 'bakeMs' | 'watchedMs'>): Verdict {
-    const tried = this.crews.filter(hasPlaces)
+  judge (rules: Timing, tried = this.crews.filter(hasPlaces)): Verdict {
     const processes: Process[] = []
     const habits: Habit[] = []
     for (const [at, crew] of tried.entries()) {
@@ -97,7 +96,9 @@ export class TrialView {
   setbackOf (verdict: Verdict): Setback | null {
     const { now } = this.#facts
     const isBad = verdict.result === 'bad'
-    const suspects = this.crews.filter((crew) => hasPlaces(crew) && isSuspect(crew, verdict))
+    const tried = this.crews.filter(hasPlaces)
+    const isSuspect = (crew: Crew): boolean => this.judge({ bakeMs: 0, watchedMs: 0 }, [crew]).result === 'bad'
+    const suspects = isBad ? tried.filter(isSuspect) : []
 
     if (isBad && suspects.every((crew) => this.#sharesBlame(crew))) {
       const explanation = 'another rollout can be the cause'
@@ -108,21 +109,24 @@ export class TrialView {
     if (verdict.cause === 'rejected' || verdict.cause === 'failed') return null
 
     if (isBad && suspects.every(({ isDisturbed }) => isDisturbed)) {
-      const explanation = 'instances without the values have ended too'
+      const explanation = 'instances without the values have failed too'
       return { verdict, explanation, awaits: awaitsOf(suspects, now) }
     }
 
-    // A crash loop is no accident.
-    if (verdict.cause === 'restarts') return null
+    // A crash loop is no accident, and neither is an instance that stays unready.
+    if (verdict.cause === 'restarts' || verdict.cause === 'unready') return null
 
     const emptied = this.#emptiedCrews()
-    if (emptied.length === 0) return null
     const canRetry = (crew: Crew): boolean => emptied.includes(crew) && this.#canBeAccident(crew)
-    if (isBad && !suspects.every(canRetry)) return null
+    if (emptied.length === 0 || !suspects.every(canRetry)) return null
+
+    // A stage continues without the programs that have ended normally, while it has another one.
+    const awaited = emptied.filter((crew) => suspects.includes(crew) || !hasEndedNormally(crew))
+    if (awaited.length === 0 && emptied.length < tried.length) return null
     return {
-      verdict: { ...verdict, suspects: endedCanaryOf(emptied[0]!) },
+      verdict: { ...verdict, suspects: endedCanaryOf(awaited[0] ?? emptied[0]!) },
       explanation: 'no other instance can take its place',
-      awaits: awaitsOf(emptied, now),
+      awaits: awaitsOf(awaited, now),
     }
   }
 
@@ -169,7 +173,8 @@ export class TrialView {
   }
 
   /** Returns the processes of a place as the verdict must see them. */
-  #processesOf ({ units }: Crew, { picks }: TrialPlace, program: string): Process[] {
+  #processesOf (crew: Crew, { picks }: TrialPlace, program: string): Process[] {
+    const { units, isScaledToZero } = crew
     const processes: Process[] = []
     for (const [at, pick] of picks.entries()) {
       const unit = units.get(pick)
@@ -186,6 +191,7 @@ export class TrialView {
           ...member,
           program,
           owner: '',
+          end: isScaledToZero && member.end ? { ...member.end, isRequested: true } : member.end,
           startedAt: this.#startInPlace(member, pickedAt, at === 0),
           wasUnwell: false,
           values: this.#valuesOf(member),
@@ -232,8 +238,8 @@ export class TrialView {
     const members = picks.flatMap((pick) => units.get(pick)?.members ?? [])
     const refusing = members.filter(({ refused }) => refused.includes(this.part!))
     if (refusing.length > 0) return refusing.every(({ refused }) => refused.length > 1)
-    const ended = members.filter(({ end }) => end !== undefined)
-    return ended.some(({ sentTrial }) => partsOf(sentTrial).some((part) => part !== this.part))
+    const failed = members.filter(({ end, probe }) => end ?? probe?.state === 'unready')
+    return failed.some(({ sentTrial }) => partsOf(sentTrial).some((part) => part !== this.part))
   }
 
   /** Returns the crews that have lost all their canaries. */
@@ -259,10 +265,15 @@ function hasPlaces ({ places }: Crew): boolean {
   return places.length > 0
 }
 
-/** Returns true if a verdict blames an instance of the program of a crew. */
-function isSuspect ({ sample }: Crew, { suspects }: Verdict): boolean {
-  return suspects.instances.some(({ tenant, name }) => (
-    tenant === sample.tenant && name === sample.name))
+/** Returns true if the canaries of a crew have said goodbye for a cause other than the values. */
+function hasEndedNormally ({ places, free, habit, isScaledToZero }: Crew): boolean {
+  if (!places.every(hasLeft)) return false
+  if (isScaledToZero || habit.saysGoodbye === true) return true
+  return places.every(({ unit }) => {
+    const { end, trial } = unit!.head
+    // If others stay, only a request explains why a canary has left.
+    return trial !== undefined && (end!.isRequested === true || free.length === 0)
+  })
 }
 
 /** Names the first canary of a crew that has lost all of them. */
@@ -284,11 +295,5 @@ function awaitedCountOf ({ places, units }: Crew, now: number): number {
   // The others may be reconnecting or restarting at this moment.
   const others = unpicked.filter((unit) => !isAbandoned({ unit }, now))
   // A retry must not take the last healthy process of a program that has had more.
-  if (!places.every(hasLeft)) return Math.min(2, places.length + others.length)
-
-  // The first run of a job looks like a service. A retry must not wait for its next run.
-  const { startedAt, end, trial } = places[0]!.unit!.head
-  const wasAlone = places.length === 1 && others.length === 0
-  const isJob = wasAlone && trial !== undefined && end!.at - startedAt < jobMsMax
-  return isJob ? 0 : 1
+  return places.every(hasLeft) ? 1 : Math.min(2, places.length + others.length)
 }

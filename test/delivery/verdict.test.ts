@@ -1,4 +1,5 @@
 import { test } from 'tap'
+import type { Probe } from '../../model/consumer.ts'
 import { judge } from '../../model/verdict/judge.ts'
 import type { End, Process, Rules } from '../../model/verdict/types.ts'
 import { matches } from '../support/matches.ts'
@@ -19,6 +20,21 @@ function ended (how: End['how'], from: number, to: number, fields: Fields = {}):
   const at = 1000 * to
   const end = { how, at, quietSince: at, awaitedUntil: at + { lost: 8000, missing: 35_000, left: 0, failed: 0 }[how] }
   return running(from, { end, reportedAt: at, values: to > 0 ? 'applied' : 'late', ...fields })
+}
+
+function requested (from: number, to: number): Process {
+  const process = ended('left', from, to)
+  return { ...process, end: { ...process.end!, isRequested: true } }
+}
+
+function crashed (from: number, to: number): Process {
+  const process = ended('lost', from, to)
+  return { ...process, end: { ...process.end!, awaitedUntil: 1000 * to, reason: 'exit code 1' } }
+}
+
+function probed (state: Probe['state'], unreadyAt = -Infinity, recoveredAt = -Infinity): Fields {
+  const reason = state === 'ready' ? {} : { reason: 'status 500' }
+  return { probe: { state, ...reason, unreadyAt: 1000 * unreadyAt, recoveredAt: 1000 * recoveredAt } }
 }
 
 const many = (number: number, make: () => Process | Process[] = running): Process[] => (
@@ -101,14 +117,15 @@ test('compares recycled workers with their life before the write', async (t) => 
   t.equal(verdictAt(66, gone, bake).cause, 'vanished', 'the successors crash before their first report')
 })
 
-test('passes a scale-down and the end of a job, but no service that vanishes', async (t) => {
+test('passes a scale-down and the end of a job, but no program that vanishes', async (t) => {
   const other = running(-day, { program: 'other' })
   t.equal(verdictAt(60, [running(), ...many(9, () => ended('left', -day, 5))], bake).result, 'good')
   t.equal(verdictAt(60, [other, ended('left', -10, 5)], bake).result, 'good')
   t.equal(verdictAt(60, [other, ...[10, 20, 30, 40].map((at) => ended('left', at, at + 1))], bake).result, 'good')
   t.equal(verdictAt(60, [other, ended('left', -480, -300), ended('left', -170, 10)], bake).result, 'good', 'a long job')
   t.equal(verdictAt(60, [other, ...many(2, () => ended('left', -10, 5))], bake).cause, 'vanished')
-  t.equal(verdictAt(60, [other, ended('left', -day, 5)], bake).cause, 'vanished')
+  t.equal(verdictAt(60, [other, ended('left', -day, 5)], bake).result, 'good', 'the age of a process does not matter')
+  t.equal(verdictAt(60, [other, ...many(3, () => requested(-day, 5))], bake).result, 'good', 'a scale-down to zero')
   t.equal(verdictAt(60, [other, ended('left', -10, 5, { values: 'late' })], bake).cause, 'vanished')
   t.equal(verdictAt(60, [ended('left', -10, 5)], bake).cause, 'ended', 'no other program has confirmed it')
 })
@@ -167,4 +184,65 @@ test('passes a rolling update that has begun just before the write', async (t) =
   t.equal(verdictAt(60, [ended('lost', -20, 5), running(-10)], bake).result, 'bad', 'these two are siblings')
   const update = [ended('lost', -day, 1), ended('left', -day, 13), running(10)]
   t.equal(verdictAt(60, update, bake).cause, 'lost', 'its new process hides no crash')
+})
+
+test('waits for a start, and fails a process that is never ready with the values', async (t) => {
+  const starting = running(-day, { instance: 'a', values: 'late', ...probed('starting') })
+  matches(t, verdictAt(100, [...many(39), starting]), {
+    result: 'unknown', cause: 'starting', summary: '39 of 40 instances run with it; a is starting',
+  })
+  const unready = { ...starting, ...probed('unready', 120) }
+  matches(t, verdictAt(120, [running(), unready]), {
+    result: 'bad', cause: 'unready', summary: '1 of 2 instances runs with it; a is not ready',
+  })
+  t.equal(verdictAt(120, [unready]).suspects.instances[0]!.problem, 'is not ready: status 500')
+  t.equal(verdictAt(120, [...many(39), unready]).result, 'unknown', 'it has not confirmed')
+})
+
+test('fails instances that stay unready for 30 seconds, beyond a quarter', async (t) => {
+  const unready = () => running(-day, probed('unready', 40))
+  t.equal(verdictAt(69, many(2, unready), bake).result, 'unknown')
+  matches(t, verdictAt(70, many(2, unready), bake), { result: 'bad', cause: 'unready', keepsWrite: false })
+  t.equal(verdictAt(70, [...many(3), unready()], bake).result, 'good')
+})
+
+test('demands a minute of readiness after a recovery', async (t) => {
+  const recovered = [running(-day, probed('ready', 40, 50))]
+  t.equal(verdictAt(109, recovered, bake).cause, 'baking')
+  t.equal(verdictAt(110, recovered, bake).result, 'good')
+})
+
+test('counts an instance that was unready before the write only if it recovers', async (t) => {
+  const broken = running(-day, { wasUnwell: true, values: 'late', ...probed('unready', -100) })
+  matches(t, verdictAt(60, [running(), broken], bake), { result: 'good', running: 1, ignored: { count: 1 } })
+  matches(t, verdictAt(60, [broken], bake), { result: 'unknown', keepsWrite: true })
+  t.equal(verdictAt(60, [running(), broken], bake, true).result, 'bad', 'a repeated command')
+  const repaired = running(-day, { wasUnwell: true, ...probed('ready', -100, 5) })
+  matches(t, verdictAt(60, [repaired], bake), { result: 'good', running: 1 })
+})
+
+test('tolerates one reported crash, but no second one and no empty place', async (t) => {
+  t.equal(verdictAt(60, [crashed(-day, 20), running(21)], bake).cause, 'baking')
+  t.equal(verdictAt(61, [crashed(-day, 20), running(21)], bake).result, 'good')
+  const loop = verdictAt(11, [crashed(-day, 5), crashed(6, 10), running(10.5)], bake)
+  matches(t, loop, { result: 'bad', cause: 'restarts', suspects: { instances: [{ problem: 'keeps crashing: exit code 1' }] } })
+  t.equal(verdictAt(34, [running(), crashed(-day, 5)], bake).result, 'unknown')
+  matches(t, verdictAt(35, [running(), crashed(-day, 5)], bake), {
+    result: 'bad', suspects: { instances: [{ problem: 'has crashed: exit code 1' }] },
+  })
+})
+
+test('finds a crash loop whose ends were requested, as by a liveness probe', async (t) => {
+  t.equal(verdictAt(95, [requested(-day, 30), requested(31, 61), requested(62, 92)], bake).cause, 'restarts')
+})
+
+test('never waits for a job, and counts its failure unless it was already failing', async (t) => {
+  const job = { isJob: true }
+  const [passed, failed] = [ended('left', -70, -60, job), ended('failed', 5, 10, { ...job, ...rejected })]
+  const waiting = running(-10, { ...job, values: 'late' })
+  matches(t, verdictAt(60, [running(), waiting, ended('lost', -20, 5, job)], { ...bake, isStrict: true }), { result: 'good', expected: 1 })
+  matches(t, verdictAt(11, [running(), passed, failed]), { result: 'bad', cause: 'failed', keepsWrite: false })
+  t.equal(verdictAt(30, [passed, failed, ended('left', 20, 25, job)]).result, 'good', 'a repetition has passed')
+  const failedBefore = ended('failed', -40, -30, { ...job, rejected: { revision: 1, reason: 'no' } })
+  t.equal(verdictAt(11, [passed, failedBefore, failed]).result, 'good')
 })

@@ -65,7 +65,8 @@ export function acceptReport (app: FastifyInstance, request: ReportRequest, tena
   if (!recorder.hasRoom(report, owner, app.config.consumersMax)) reports.refuse(report)
   reports.add(report, isAuthorized, root)
   recorder.report(report, owner, isAuthorized)
-  if (rejected !== undefined) app.consumers.onRejection(report)
+  // One crash is no verdict.
+  if (rejected !== undefined && endedBy !== 'program') app.consumers.onRejection(report)
   return intervalSeconds
 }
 
