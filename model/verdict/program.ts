@@ -190,7 +190,7 @@ class Examination {
   /** Returns the places of a program that has left as a whole, without a request, and not as it did before the write. */
   #vanishedOf (standings: Standing[]): Standing[] {
     if (standings.some(({ state }) => state !== 'left' && state !== 'gone')) return []
-    const left = standings.filter(({ state, process }) => state === 'left' && process.end!.isRequested !== true)
+    const left = standings.filter(({ state, process }) => state === 'left' && !process.end!.isRequested)
     const isUnusual = this.#usual.lifeMs === undefined && (left.length > 1 || left[0]?.process.values !== 'applied')
     const wasRefilled = (place: Place): boolean => place.slice(0, -1).some((process, at) => (
       hasEndedBefore(process, this.#facts.writtenAt) && this.#pauseAfter(process, place[at + 1]) < reactionMs))

@@ -97,7 +97,8 @@ export class TrialView {
     const { now } = this.#facts
     const isBad = verdict.result === 'bad'
     const tried = this.crews.filter(hasPlaces)
-    const isSuspect = (crew: Crew): boolean => this.judge({ bakeMs: 0, watchedMs: 0 }, [crew]).result === 'bad'
+    const isSuspect = (crew: Crew): boolean => (
+      this.judge({ bakeMs: 0, watchedMs: 0 }, [crew]).result === 'bad')
     const suspects = isBad ? tried.filter(isSuspect) : []
 
     if (isBad && suspects.every((crew) => this.#sharesBlame(crew))) {
