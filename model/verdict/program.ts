@@ -187,7 +187,7 @@ class Examination {
     return hasEndedBefore(process, writtenAt) ? 'gone' : 'lost'
   }
 
-  /** Returns the places of a program that has left as a whole, without a request, and not as it did before the write. */
+  /** Returns the places of a program that has left as a whole, without a request, and not as before the write. */
   #vanishedOf (standings: Standing[]): Standing[] {
     if (standings.some(({ state }) => state !== 'left' && state !== 'gone')) return []
     const left = standings.filter(({ state, process }) => state === 'left' && !process.end!.isRequested)
