@@ -3,7 +3,7 @@ import re
 import secrets
 import socket
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -11,6 +11,7 @@ from urllib.parse import urlencode
 
 from ._hidden import HiddenKeys, Write
 from ._loops import Loops
+from ._readiness import Readiness
 from ._trial import TrialHistory
 
 _LABEL = re.compile(r"[^\x00-\x1f\x7f-\x9f]{1,128}")
@@ -28,6 +29,17 @@ class Consumer:
     """Up to 32 collections that the program uses. Writers to others do not wait for it. Default: all."""
     manual: bool = False
     """If true, a snapshot counts as applied only after `Replica.confirm`, and not after `watch`."""
+    job: bool = False
+    """True for a program that does its work and ends. It gets no trials, and no write waits for it."""
+    ready: Callable[[], object] | None = None
+    """Checks whether the program works. The replica confirms a change only after it has passed.
+
+    It runs every two seconds in a thread of the replica, or in the event loop if it is async. It fails
+    if it returns False, raises an exception or takes five seconds. Everyone who can read the tenant
+    sees the message of the exception.
+    """
+    ready_timeout: float = 120
+    """The seconds in which `ready` must pass after the start or a change."""
 
     def __post_init__(self) -> None:
         if any(text is not None and not _LABEL.fullmatch(text) for text in (self.name, self.instance)):
@@ -35,6 +47,10 @@ class Consumer:
         names = self.collections or []
         if isinstance(names, str) or len(names) > 32 or not all(names):
             raise ValueError("The collections of a consumer must be a list of at most 32 names, or None.")
+        if self.ready is not None and not callable(self.ready):
+            raise ValueError(f"The option ready must be a function, but it is {self.ready!r}.")
+        if not (isinstance(self.ready_timeout, int | float) and self.ready_timeout > 0):
+            raise ValueError(f"The option ready_timeout must be over 0, but it is {self.ready_timeout!r}.")
 
 
 class Rejection(NamedTuple):
@@ -66,10 +82,15 @@ class ConsumerState:
         self.hidden = HiddenKeys()
         self.loops = Loops()
         self.trials = TrialHistory()
+        self.readiness = self._new_readiness()
 
     def reset_after_fork(self) -> None:
         self._instance = self._new_instance()
         self.loops.reset_after_fork()
+        self.readiness = self._new_readiness()
+
+    def _new_readiness(self) -> Readiness | None:
+        return None if self._options.ready is None else Readiness(self._options.ready_timeout, self._step)
 
     def _new_instance(self) -> str:
         # Two containers can have the same host name and the same process id.
@@ -91,6 +112,8 @@ class ConsumerState:
 
     def start_step(self, before: int, revision: int, writes: list[Write]) -> None:
         """Take the revisions of the copy before and after the step."""
+        if self.readiness is not None:
+            self.readiness.add_step(revision, self.applied(before) if before < revision else 0)
         applied = before if before < revision else 0
         if self._rejected is not None:
             applied = max(0, min(applied, self._rejected.revision - 1))
@@ -118,24 +141,39 @@ class ConsumerState:
         self._confirmed = max(0, min(self._confirmed, revision - 1))
         self._rejected = rejection_of(revision, reason)
 
-    def report(self, revision: int) -> dict[str, Any]:
-        """Return a report for the revision of the copy, which also advances without a step."""
+    def applied(self, revision: int) -> int:
+        """Return what the program has applied of the copy, whose revision also advances without a step."""
         if self._options.manual and self._confirmed < self._step:
             revision = self._confirmed
         if (applied := self.loops.applied()) is not None:
             revision = min(revision, max(applied, self._confirmed))
-        rejected, failure = self._rejected, self.loops.failure
-        if failure is not None and not self._options.manual:
-            revision = min(revision, failure.applied)
-            rejected = rejected or rejection_of(failure.revision, failure.reason)
-        if rejected is None and (reason := self.hidden.reason_against(self._writes)):
-            rejected = rejection_of(self._step, reason)
+        if self.loops.failure is not None and not self._options.manual:
+            revision = min(revision, self.loops.failure.applied)
+        if (rejected := self._rejection()) is not None:
+            revision = max(0, min(revision, rejected.revision - 1))
+        return revision
+
+    def report(self, revision: int) -> dict[str, Any]:
+        """Return a report for the revision of the copy."""
+        revision = self.applied(revision)
         report: dict[str, Any] = {"name": self._name, "instance": self._instance, "revision": revision}
         if self._options.collections:
             report["collections"] = list(self._options.collections)
-        if rejected is not None:
-            report["revision"] = max(0, min(revision, rejected.revision - 1))
+        if self._options.job:
+            report["job"] = True
+        if self.readiness is not None:
+            report["revision"] = min(revision, self.readiness.limit())
+            report["readiness"] = self.readiness.as_json()
+        if (rejected := self._rejection()) is not None:
             report["rejected"] = rejected._replace(trial=self.trials.at(rejected.revision)).as_json()
         if (trial := self.trials.at(report["revision"])) is not None:
             report["trial"] = trial
         return report
+
+    def _rejection(self) -> Rejection | None:
+        if self._rejected is not None:
+            return self._rejected
+        if (failure := self.loops.failure) is not None and not self._options.manual:
+            return rejection_of(failure.revision, failure.reason)
+        reason = self.hidden.reason_against(self._writes)
+        return rejection_of(self._step, reason) if reason else None

@@ -20,6 +20,7 @@ from ._file import CopyFile
 from ._follower import Follower
 from ._hosts import is_pool_worker, is_repeating_main, is_starting_subprocess, is_uwsgi_master, uwsgi_problem
 from ._loops import Loop
+from ._probe import Probe
 from ._problem_log import OUTAGE_SECONDS
 from ._reporter import Reporter
 from ._snapshot import Snapshot
@@ -58,7 +59,7 @@ class Replica:
             If it rejects the trial of a rollout, the replica stays current without that trial.
         decrypt: Returns the plain text of a JSON Web Encryption, and fails if that was changed.
         consumer: Describes the reports from which writers see that a change has arrived. None
-            turns them off.
+            turns them off. It also declares a job, or a function that checks the readiness.
         token: A bearer token.
         token_file: Replaces `token`, and is read before each request.
         user: Replaces `token` with "name:password".
@@ -110,6 +111,8 @@ class Replica:
         self._wait_for_current = wait_for_current
         self._timeout = timeout
         self._is_consumer = bool(consumer) and not (is_repeating_main() and is_pool_worker())
+        self._is_job = identity.job
+        self._probe = None if identity.ready is None else Probe(identity.ready, self._state)
         self._reporter_ended: Event | None = None
         self._is_used = Event()  # After a fork, the first use ends the quiet time.
         self._is_started = self._has_opened = False
@@ -126,6 +129,8 @@ class Replica:
         """
         if self._state.name != "starting" or self._is_started:
             raise RuntimeError("A replica opens only once. Create a new one.")
+        if self._probe is not None:
+            self._probe.adopt_event_loop()
         self._is_started = True
         try:
             self._wait_for_data()
@@ -140,10 +145,13 @@ class Replica:
             # A short program can end before a thread has written the file.
             self._file.save()
             start_thread(self._file.keep_saving)
+        self._start_probe()
         return self
 
     async def aopen(self) -> Replica:
         """Like `open`, for asyncio. A cancellation closes the replica."""
+        if self._probe is not None:
+            self._probe.adopt_event_loop()
         try:
             return await asyncio.to_thread(self.open)
         except asyncio.CancelledError:
@@ -198,10 +206,14 @@ class Replica:
         """A process must not report if its usual end looks like a crash, because that aborts rollouts."""
         announcement = self._state.consumer.announcement(self._client.first_consumer_id)
         reporter = Reporter(self._client, self._state) if is_reporting else None
-        trials = announcement if has_trials else None
+        trials = announcement if has_trials and not self._is_job else None
         start_thread(Follower(self._client, self._target, self._state, reporter, trials).run)
         if reporter is not None:
             self._reporter_ended = start_thread(reporter.run)
+
+    def _start_probe(self) -> None:
+        if self._probe is not None and self._reporter_ended is not None:
+            self._probe.start()
 
     @property
     def snapshot(self) -> Snapshot:
@@ -298,6 +310,7 @@ class Replica:
         """Report that the program has applied a revision, and withdraw a `reject` up to this revision."""
         with self._state.lock:
             self._state.consumer.confirm(revision)
+        self._state.probe_due.set()
         self._state.report_due.set()
 
     def reject(self, revision: int, reason: str) -> None:
@@ -372,7 +385,7 @@ class Replica:
     def _restart_after_fork(self) -> None:
         """Start the threads again, because a child has only the thread that has forked."""
         self._reporter_ended, self._is_used = None, Event()
-        for part in (self._state, self._client, self._file):
+        for part in (self._state, self._client, self._file, self._probe):
             if part is not None:
                 part.reset_after_fork()
         self._pid = os.getpid()
@@ -387,6 +400,7 @@ class Replica:
             self._connect(
                 has_trials=self._is_consumer, is_reporting=self._is_consumer and not is_pool_worker()
             )
+            self._start_probe()
             if self._file is not None:
                 self._file.keep_saving()
 
@@ -406,11 +420,13 @@ _forking = threading.local()
 
 
 def _before_fork() -> None:
-    """Wait for new connections. A child would inherit their locks in the resolver and in OpenSSL."""
+    """Wait for new connections and checks. A child would inherit their locks, such as those in OpenSSL."""
     _forking.locks = ExitStack()
     for replica in [] if is_starting_subprocess() else list(_replicas):
-        if replica._client.connecting.acquire(timeout=1):
-            _forking.locks.callback(replica._client.connecting.release)
+        checks = [] if replica._probe is None else [replica._probe.checking]
+        for lock in [*checks, replica._client.connecting]:
+            if lock.acquire(timeout=1):
+                _forking.locks.callback(lock.release)
 
 
 def _after_fork_in_child() -> None:

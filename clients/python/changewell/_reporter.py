@@ -82,6 +82,10 @@ class Reporter:
                 self._interval_seconds = min(answer["reportSeconds"], 3600)
         except Exception as error:
             problem = problem_of(error)
+            # Nodes up to 0.4.0 refuse these fields. The next report can reach a newer node.
+            older = {name: value for name, value in report.body.items() if name not in ("readiness", "job")}
+            if problem.status == 400 and older != report.body:
+                return self._send(Report(report.tenant_id, older), thread, seconds)
             self._is_supported = problem.code != "ROUTE_NOT_FOUND" and problem.status != 405
             backoff = min(2 * self._pause_seconds, self._interval_seconds, _RETRY_SECONDS_MAX)
             self._pause_seconds = max(1, backoff, problem.retry_after_seconds)

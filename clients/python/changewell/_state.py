@@ -77,6 +77,7 @@ class State:
         self.left = Event()  # The reporter sends `last_report` and ends.
         self.report_due = Event()
         self.report_now = Event()  # Ends the pause after a report.
+        self.probe_due = Event()  # The program may have applied a change.
         self.save_due = Event()
         self._tasks: dict[asyncio.Event, asyncio.AbstractEventLoop] = {}
 
@@ -160,6 +161,7 @@ class State:
             has_next_step = self.consumer.has_step_after(loop.revision or 0)
             if self.consumer.loops.finish_body(loop, has_next_step=has_next_step):
                 self.report_due.set()
+                self.probe_due.set()
 
     def fail_loops(self, owner: Owner | None, error: BaseException) -> None:
         with self.lock:
@@ -188,7 +190,7 @@ class State:
             self.last_report = None if is_crash else self.report()
             if self.last_report is not None and has_failed:
                 self.last_report.body["failed"] = True
-            for event in (self.left, self.report_due, self.report_now):
+            for event in (self.left, self.report_due, self.report_now, self.probe_due):
                 event.set()
 
     def close(self, *, has_failed: bool, is_crash: bool = False) -> None:
@@ -285,6 +287,7 @@ class State:
                 return
             if is_first or any(map(self.consumer.uses, changed)):
                 self.consumer.start_step(self.snapshot.revision, snapshot.revision, writes)
+                self.probe_due.set()
             self.consumer.trials.note(snapshot.revision, snapshot._trial.id)
             self.snapshot, self.name, self.problem, self.held = snapshot, name, problem, held
             self._refusal = refusal

@@ -20,6 +20,33 @@ Call = dict[str, Any]
 environment_lock = threading.Lock()
 
 
+class FakeProbe:
+    """A probe whose answers the suite sets."""
+
+    def __init__(self) -> None:
+        self.calls = 0
+        self._answers: list[str] = []
+        self._changed = threading.Condition()
+
+    def answer(self, answers: list[str]) -> int:
+        with self._changed:
+            self._answers = answers
+            self._changed.notify_all()
+            return self.calls
+
+    def check(self) -> bool:
+        with self._changed:
+            self.calls += 1
+            answer = self._answers.pop(0) if len(self._answers) > 1 else self._answers[0]
+            if answer == "hang":
+                self._changed.wait()
+        if answer == "throw":
+            raise RuntimeError("cannot reach the database")
+        if answer == "slow":
+            time.sleep(1)
+        return answer != "false"
+
+
 class Handle:
     """A replica with its recorded steps. Each public method is a call of the protocol."""
 
@@ -27,9 +54,15 @@ class Handle:
         self._validated: list[int] = []
         self._steps: list[object] = []
         self._resumed = threading.Event()
+        self._probe = FakeProbe()
 
     def open(self, call: Call) -> object:
         consumer = call.get("consumer", {})
+        if "answers" in call:
+            self._probe.answer(call["answers"])
+            consumer["ready"] = self._probe.check
+        if "readyTimeoutMs" in call:
+            consumer["ready_timeout"] = call["readyTimeoutMs"] / 1000
         self._reject_text = call.get("rejectText")
         self._replica = Replica(
             call["urls"],
@@ -160,6 +193,12 @@ class Handle:
 
     def resume(self, call: Call) -> None:
         self._resumed.set()
+
+    def answer(self, call: Call) -> object:
+        return self._probe.answer(call["answers"])
+
+    def probes(self, call: Call) -> object:
+        return self._probe.calls
 
     def mutate(self, call: Call) -> object:
         before = json.dumps(self.get(call))

@@ -9,6 +9,7 @@ import { version } from '../../../app/version.ts'
 import type { Consumer } from '../../../model/consumer.ts'
 import { blocksOf } from '../../../test/docs/code.ts'
 import { freePort } from '../../../test/support/free-port.ts'
+import { matches } from '../../../test/support/matches.ts'
 import { keysPath, startNodeWithCollection, type TestNode } from '../../../test/support/node.ts'
 import { project } from '../../../test/support/project.ts'
 import { tempDir } from '../../../test/support/temp-dir.ts'
@@ -16,7 +17,8 @@ import { waitFor } from '../../../test/support/wait-for.ts'
 import { python, pythonEnv, withoutPythonTools as skip } from './tools.ts'
 
 const folder = join(project, 'clients/python')
-const [pydantic, asyncio, gunicorn] = await blocksOf('clients/python/README.md', 'python') as [string, string, string]
+const [readiness, job, pydantic, asyncio, gunicorn] =
+  await blocksOf('clients/python/README.md', 'python') as [string, string, string, string, string]
 
 /** Runs a module, and returns its output if it fails. */
 function failureOf (command: string): Promise<string | null> {
@@ -83,6 +85,31 @@ test('the example for pydantic-settings rejects an invalid value', { skip }, asy
   t.match(consumer!.rejected!.reason, /^settings\/workers: Input should be a valid integer/)
   await node.delete(`${keysPath}/workers`)
   t.equal(await nextLine(), '4')
+})
+
+test('the example for readiness confirms only an address that it can reach', { skip }, async (t) => {
+  const node = await startNodeWithCollection(t)
+  const setPort = async (port: number): Promise<number> =>
+    (await node.put(`${keysPath}/database`, { data: { host: '127.0.0.1', port } })).body.revision
+  await setPort(node.port)
+  await startProgram(t, node, `${readiness}input()`, ['app.py'])
+  await waitForConsumers(node, 1, ({ readiness }) => readiness?.state === 'ready')
+  const bad = await setPort(await freePort())
+  const [consumer] = await waitForConsumers(node, 1, ({ readiness }) => readiness?.state === 'starting')
+  t.match(consumer!.readiness!.reason, /Connection refused/)
+  t.ok(consumer!.revision < bad)
+})
+
+test('the example for a job stays listed only after a failed run', { skip }, async (t) => {
+  const { node, child, nextLine } = await start(t, job)
+  const ended = once(child, 'close')
+  t.equal(await nextLine(), '1000 invoices for each worker')
+  await ended
+  await waitForConsumers(node, 0, () => true)
+  const revision = await setWorkers(node, 0)
+  await startProgram(t, node, `import sys; sys.excepthook = lambda *_: None\n${job}`, ['app.py'])
+  const consumers = await waitForConsumers(node, 1, ({ state }) => state === 'failed')
+  matches(t, consumers, [{ name: 'invoices', job: true, rejected: { revision, reason: /ZeroDivisionError/ } }])
 })
 
 test('the example for asyncio prints each value', { skip }, async (t) => {
