@@ -22,6 +22,8 @@ type report struct {
 	Collections []string   `json:"collections,omitempty"`
 	Inherit     bool       `json:"inherit,omitempty"`
 	Rejected    *rejection `json:"rejected,omitempty"`
+	Readiness   *readiness `json:"readiness,omitempty"`
+	Job         bool       `json:"job,omitempty"`
 	Stopped     bool       `json:"stopped,omitempty"`
 	Failed      bool       `json:"failed,omitempty"`
 	tenantID    string
@@ -46,6 +48,7 @@ type consumerState struct {
 	loops     map[*loop]struct{} // empty with Manual
 	failure   *failure
 	trials    trialHistory
+	probed    *probedRevision // nil without a probe
 }
 
 func newConsumerState(c Consumer, host string) (*consumerState, error) {
@@ -77,6 +80,9 @@ func (c *consumerState) uses(change Change) bool {
 
 // startStep takes the revisions of the copy before and after the step.
 func (c *consumerState) startStep(before, revision int64) {
+	if c.probed != nil {
+		c.probed.startStep(before, revision)
+	}
 	if before >= revision {
 		before = 0
 	}
@@ -113,8 +119,8 @@ func (c *consumerState) reject(revision int64, reason string) {
 	c.rejected = newRejection(revision, reason)
 }
 
-// report takes the revision of the copy, which also advances without a step.
-func (c *consumerState) report(revision int64) *report {
+// applied takes the revision of the copy, which also advances without a step.
+func (c *consumerState) applied(revision int64) int64 {
 	if c.Manual && c.confirmed < c.step {
 		revision = c.confirmed
 	}
@@ -123,12 +129,29 @@ func (c *consumerState) report(revision int64) *report {
 			revision = min(revision, max(l.applied, c.confirmed))
 		}
 	}
-	rejected := c.rejected
 	if c.failure != nil {
-		revision, rejected = min(revision, c.failure.applied), cmp.Or(rejected, c.failure.rejection)
+		revision = min(revision, c.failure.applied)
 	}
-	if rejected != nil {
+	if rejected := c.rejection(); rejected != nil {
 		revision = max(0, min(revision, rejected.Revision-1))
+	}
+	return revision
+}
+
+func (c *consumerState) rejection() *rejection {
+	if c.failure != nil {
+		return cmp.Or(c.rejected, c.failure.rejection)
+	}
+	return c.rejected
+}
+
+func (c *consumerState) report(copyRevision int64) *report {
+	revision := c.applied(copyRevision)
+	if c.probed != nil {
+		revision = c.probed.limit(revision)
+	}
+	rejected := c.rejection()
+	if rejected != nil {
 		rejected = &rejection{rejected.Revision, rejected.Reason, c.trials.at(rejected.Revision)}
 	}
 	return &report{

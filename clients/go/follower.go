@@ -22,7 +22,7 @@ type follower struct {
 	client         *client
 	options        *Options
 	uncheckedRings []string
-	announcement   string    // the value of Changewell-Trials; empty if the replica does not report
+	announcement   string    // the value of Changewell-Trials; empty if the replica takes no trials
 	reloadCode     string    // the code of the error after which the copy must be replaced
 	failedAt       time.Time // the first error since the last working connection
 	hasConnected   bool

@@ -1,6 +1,7 @@
 package changewell
 
 import (
+	"context"
 	"log/slog"
 	"net/http"
 	"time"
@@ -43,6 +44,18 @@ type Options struct {
 	Decrypt func(jwe []byte) ([]byte, error)
 	// Consumer describes the reports from which writers see that a change has arrived.
 	Consumer Consumer
+	// Ready is a probe that returns nil while the program works. The replica confirms a change
+	// only after a call has passed with it. It calls the probe after each change, and every one
+	// or two seconds. Calls do not overlap, and the first one can start before [Open] returns.
+	// A call fails with an error or a panic, or when its context ends after five seconds.
+	// Everyone who can read the tenant sees the message.
+	Ready func(context.Context) error
+	// ReadyTimeout is the time that Ready may fail after the start or after a change, before
+	// the program counts as unready. Zero selects two minutes.
+	ReadyTimeout time.Duration
+	// Job declares a program that does its work and ends. It gets no trials, and no write waits
+	// for it. Call [Replica.Close] after a success, and [Replica.Fail] after a failure.
+	Job bool
 
 	// Token is a bearer token.
 	Token string

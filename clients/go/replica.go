@@ -64,6 +64,8 @@ type Replica struct {
 	held           *heldState
 	refusal        *rejection // the node still sends a trial that Options.Validate has rejected
 	consumer       *consumerState
+	probe          *probeState // nil without a probe
+	probeDue       signal      // raised when the program may have applied a change
 
 	haveAllURLsFailed bool
 }
@@ -80,12 +82,17 @@ func Open(ctx context.Context, options Options) (*Replica, error) {
 	if err != nil {
 		return nil, err
 	}
+	if options.ReadyTimeout < 0 {
+		return nil, errorf("INVALID_OPTION", "ReadyTimeout must not be negative. Omit it for two minutes.")
+	}
 	host, _ := os.Hostname()
 	if r.consumer, err = newConsumerState(options.Consumer, host); err != nil {
 		return nil, err
 	}
 	follower := &follower{replica: r, client: client, options: &r.options}
-	follower.announcement = r.consumer.announcement(client.consumerID)
+	if !options.Job {
+		follower.announcement = r.consumer.announcement(client.consumerID)
+	}
 	if options.Rings != "" {
 		host = cmp.Or(options.Consumer.Instance, host)
 		if r.ring, follower.uncheckedRings, err = pickRing(options.Tenant, options.Rings, host); err != nil {
@@ -94,6 +101,10 @@ func Open(ctx context.Context, options Options) (*Replica, error) {
 		options.Logger.Info("changewell: picked a ring", "host", host, "reads", cmp.Or(r.ring, options.Tenant))
 	}
 	r.reporter, r.log = newReporter(client), newProblemLog(options.Logger)
+	if options.Ready != nil && !options.Consumer.Disabled {
+		r.probe = newProbeState(options.ReadyTimeout, r.reporter.due.raise)
+		r.consumer.probed, r.probeDue = &probedRevision{}, make(signal, 1)
+	}
 	r.snapshot.Store(&Snapshot{})
 	loadErr := r.load()
 	r.log.observe(0, r.state, nil)
@@ -114,6 +125,9 @@ func Open(ctx context.Context, options Options) (*Replica, error) {
 	if r.file != nil {
 		go r.keepSaving(running)
 		go r.keepChecking(running)
+	}
+	if r.probe != nil {
+		go r.keepProbing(running)
 	}
 	return r, nil
 }
@@ -222,7 +236,7 @@ func (r *Replica) Watch(ctx context.Context) iter.Seq[*Snapshot] {
 			if !yield(newest) {
 				return
 			}
-			r.updateLoop(func() bool { return r.consumer.finishBody(l, newest.revision) })
+			r.updateLoop(func() bool { return r.consumer.finishBody(l, newest.revision) && !r.needsProbe() })
 		}
 	}
 }
@@ -234,6 +248,7 @@ func (r *Replica) updateLoop(change func() bool) {
 	if change() {
 		r.reporter.due.raise()
 	}
+	r.probeDue.raise()
 }
 
 // Reached waits until the copy has all changes up to a revision, for example that of a write.

@@ -159,6 +159,13 @@ func (r *reporter) send(ctx context.Context, current *report) error {
 	}
 	var answer struct{ ReportSeconds float64 }
 	err = r.client.call(ctx, "/tenants/"+current.tenantID+"/consumers", body, &answer)
+	hasNewFields := current.Readiness != nil || current.Job
+	if err != nil && problemOf(err).status == 400 && hasNewFields {
+		// Nodes up to 0.4.0 refuse these fields. The next report can reach a newer node.
+		older := *current
+		older.Readiness, older.Job = nil, false
+		return r.send(ctx, &older)
+	}
 	if err != nil {
 		r.client.reports.close()
 	}

@@ -51,8 +51,9 @@ func (r *Replica) advance(next progress) {
 		isUrgent := r.held != nil || r.refusal != refusal
 		r.publish(accepted)
 		r.state, r.problem, r.held, r.refusal = Current, nil, nil, refusal
-		// A report before the loops have finished would only delay the confirmation.
-		if next.hasWrite && !next.isFirst && (isUrgent || !r.consumer.isBusy()) {
+		// A report before the loops and the probe have finished would only delay the confirmation.
+		isEarly := r.consumer.isBusy() || r.needsProbe()
+		if next.hasWrite && !next.isFirst && (isUrgent || !isEarly) {
 			r.reporter.due.raise()
 		}
 	})
@@ -156,6 +157,10 @@ func (r *Replica) nextReport() *report {
 	}
 	result := r.consumer.report(r.Snapshot().revision)
 	result.Inherit, result.tenantID = r.options.Inherit, r.Snapshot().origin.tenantID
+	result.Job = r.options.Job
+	if r.probe != nil {
+		result.Readiness = r.probe.current()
+	}
 	if r.refusal != nil && (result.Rejected == nil || result.Rejected.Revision < r.refusal.Revision) {
 		result.Rejected = r.refusal
 	}
@@ -173,6 +178,7 @@ func (r *Replica) update(change func()) {
 	r.mu.Lock()
 	if r.state != Closed {
 		change()
+		r.probeDue.raise()
 		close(r.changed)
 		r.changed = make(chan struct{})
 	}

@@ -37,6 +37,8 @@ type call struct {
 	Environment                                  map[string]string
 	Values                                       map[string]map[string]string
 	File, Text                                   string
+	Answers                                      []string
+	ReadyTimeoutMs                               int64
 }
 
 // handle is a replica with its recorded steps.
@@ -47,6 +49,7 @@ type handle struct {
 	resumed chan struct{}
 	replica *changewell.Replica
 	local   *changewell.Local
+	probe   fakeProbe
 
 	mu        sync.Mutex
 	seen      *changewell.Snapshot
@@ -149,6 +152,10 @@ func (h *handle) run(c call) (any, error) {
 		return nil, h.local.Set(c.Collection, c.Key, json.RawMessage(c.Text))
 	case "localDelete":
 		return nil, h.local.Delete(c.Collection, c.Key)
+	case "answer":
+		return h.probe.answer(c.Answers), nil
+	case "probes":
+		return h.probe.count(), nil
 	case "resume":
 		close(h.resumed)
 	case "confirm":
@@ -178,6 +185,13 @@ func (h *handle) open(ctx context.Context, c call) (result any, err error) {
 	}
 	_ = json.Unmarshal(c.Consumer, &options.Consumer) // The parameter can be missing or false.
 	options.Consumer.Disabled = string(c.Consumer) == "false"
+	var consumer struct{ Job bool }
+	_ = json.Unmarshal(c.Consumer, &consumer)
+	options.Job = consumer.Job
+	if c.Answers != nil {
+		h.probe.answer(c.Answers)
+		options.Ready, options.ReadyTimeout = h.probe.check, time.Duration(c.ReadyTimeoutMs)*time.Millisecond
+	}
 	if *hosts != "" {
 		options.Transport = &http.Transport{DialContext: dial}
 	}
