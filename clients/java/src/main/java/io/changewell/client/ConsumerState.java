@@ -69,6 +69,7 @@ final class ConsumerState {
     private final List<String> collections;
     private final boolean inherit;
     private final boolean isManual;
+    final boolean isJob;
     /** The revision of the last step that concerns the program. */
     private long step;
     private long confirmed;
@@ -78,6 +79,9 @@ final class ConsumerState {
     /** The listeners by their mailboxes. Stays empty for a manual consumer. */
     private final Map<Object, Listener> listeners = new LinkedHashMap<>();
     private final TrialHistory trials = new TrialHistory();
+    private final ProbedRevision probed = new ProbedRevision();
+    /** Null without a probe. */
+    private Readiness readiness;
 
     ConsumerState(ReplicaBuilder options) {
         name = options.consumerName != null ? options.consumerName : programName();
@@ -85,6 +89,8 @@ final class ConsumerState {
         collections = options.consumerCollections;
         inherit = options.inherit;
         isManual = options.confirmsManually;
+        isJob = options.isJob;
+        readiness = options.probe == null ? null : Readiness.STARTING;
     }
 
     /** Returns the name of the main class or of the JAR file. */
@@ -129,11 +135,16 @@ final class ConsumerState {
 
     /** Returns false if steps do not affect the report. */
     synchronized boolean needsSteps() {
-        return isManual || reason != null;
+        return isManual || reason != null || readiness != null;
     }
 
     /** Must be called for the first copy, which the program must apply like a step. */
     synchronized void start(long revision) {
+        startStep(0, revision);
+    }
+
+    private void startStep(long before, long revision) {
+        probed.add(before, revision);
         // After a restore, earlier revisions belong to another history.
         if (revision < step) {
             confirmed = 0;
@@ -161,7 +172,7 @@ final class ConsumerState {
             listener.busyAfter = Math.min(listener.busyAfter, applied);
             listener.newestStep = next.revision();
         }
-        start(next.revision());
+        startStep(before, next.revision());
     }
 
     private boolean uses(Change change) {
@@ -230,30 +241,70 @@ final class ConsumerState {
         reason = String.valueOf(why);
     }
 
+    /** Returns true if an applied change waits for the start of a probe, which then causes a report. */
+    synchronized boolean needsProbe(long copyRevision) {
+        return readiness != null && probed.isBehind(applied(copyRevision));
+    }
+
+    /** Returns true if this is the first probe after a change. */
+    synchronized boolean startProbe(long copyRevision) {
+        boolean isAfterChange = needsProbe(copyRevision);
+        probed.start(applied(copyRevision));
+        return isAfterChange;
+    }
+
+    synchronized void setReadiness(Readiness next, boolean hasPassed) {
+        readiness = next;
+        if (hasPassed) probed.pass();
+    }
+
+    /** Returns true if a report has members that nodes up to 0.4.0 refuse. */
+    synchronized boolean hasNewMembers() {
+        return isJob || readiness != null;
+    }
+
     /**
      * Returns the body of {@code POST /tenants/{tenant}/consumers}.
      *
      * @param copyRevision the revision of the copy, which also advances without a step
      * @param rejection null unless the validator rejects the newest state
      * @param trialRejection null unless the validator rejects only the trial of the node
+     * @param isForOlderNode omits the {@link #hasNewMembers() new members}
      */
-    String report(long copyRevision, Rejection rejection, Rejection trialRejection, Ending ending) {
+    String report(
+            long copyRevision, Rejection rejection, Rejection trialRejection, Ending ending, boolean isForOlderNode) {
         String names = collections == null ? ""
             : collections.stream().map(Json::quote).collect(Collectors.joining(",", ",\"collections\":[", "]"));
-        return "{\"name\":" + Json.quote(name) + ",\"instance\":" + Json.quote(instance()) + names
-            + (inherit ? ",\"inherit\":true" : "") + ending.members
-            + revisionMembers(copyRevision, rejection, trialRejection) + "}";
+        String start = "{\"name\":" + Json.quote(name) + ",\"instance\":" + Json.quote(instance()) + names
+            + (inherit ? ",\"inherit\":true" : "") + ending.members;
+        // The revision and the readiness must describe the same moment.
+        synchronized (this) {
+            String revisions = revisionMembers(copyRevision, rejection, trialRejection);
+            return start + revisions + (isForOlderNode ? "" : newMembers()) + "}";
+        }
     }
 
-    private synchronized String revisionMembers(long copyRevision, Rejection rejection, Rejection trialRejection) {
-        long applied = rejection == null ? copyRevision : rejection.acceptedRevision();
+    private String newMembers() {
+        return (isJob ? ",\"job\":true" : "") + (readiness == null ? "" : ",\"readiness\":" + readiness.json());
+    }
+
+    private long applied(long copyRevision) {
+        long applied = copyRevision;
         if (isManual && confirmed < step) applied = Math.min(applied, confirmed);
         if (reason != null) applied = Math.max(0, Math.min(applied, rejected - 1));
-        Listener.Failure failure = null;
         for (Listener listener : listeners.values()) {
             applied = Math.min(applied, Math.max(listener.busyAfter, confirmed));
+            if (listener.failure != null) applied = Math.min(applied, listener.failure.applied());
+        }
+        return applied;
+    }
+
+    private String revisionMembers(long copyRevision, Rejection rejection, Rejection trialRejection) {
+        long applied = applied(rejection == null ? copyRevision : rejection.acceptedRevision());
+        if (readiness != null) applied = probed.limit(applied);
+        Listener.Failure failure = null;
+        for (Listener listener : listeners.values()) {
             if (listener.failure == null) continue;
-            applied = Math.min(applied, listener.failure.applied());
             if (failure == null || listener.failure.revision() > failure.revision()) failure = listener.failure;
         }
         String members = ",\"revision\":" + applied + trialMember(trials.idAt(applied));
@@ -276,7 +327,10 @@ final class ConsumerState {
     }
 
     private static String rejectedMember(long revision, String trialId, String why) {
-        String text = Json.quote(shorten(why, REASON_LENGTH_MAX));
-        return ",\"rejected\":{\"revision\":" + revision + trialMember(trialId) + ",\"reason\":" + text + "}";
+        return ",\"rejected\":{\"revision\":" + revision + trialMember(trialId) + reasonMember(why) + "}";
+    }
+
+    static String reasonMember(String why) {
+        return ",\"reason\":" + Json.quote(shorten(why, REASON_LENGTH_MAX));
     }
 }

@@ -225,8 +225,9 @@ final class Follower implements Runnable {
                 else if (live.rejection == null) live.publish(live.view().copy.at(copy.revision), false);
                 offered = trial;
                 edits.clear();
-                // A report before the listeners have finished would only delay the confirmation.
-                boolean isEarly = live.consumer != null && live.consumer.isBusy() && live.rejection == null;
+                // A report before the listeners and the probe have finished would only delay the confirmation.
+                boolean isBusy = live.consumer != null && (live.consumer.isBusy() || live.needsProbe());
+                boolean isEarly = isBusy && live.rejection == null;
                 boolean isUrgent = wasRejected || live.trialRejection != trialRejection;
                 if ((hasWrite || hasNewTrial) && (isUrgent || !isEarly)) reporter.request();
                 hasWrite = false;
@@ -293,7 +294,8 @@ final class Follower implements Runnable {
     /** @param path ends with {@code since=} */
     private HttpRequest.Builder feed(Node node, String path, Copy since) {
         HttpRequest.Builder request = request(node, path + since.revision + (inherit ? "&inherit=true" : ""));
-        if (live.consumer != null) request.header(ConsumerState.TRIALS_HEADER, live.consumer.announcement());
+        boolean takesTrials = live.consumer != null && !live.consumer.isJob;
+        if (takesTrials) request.header(ConsumerState.TRIALS_HEADER, live.consumer.announcement());
         return request;
     }
 

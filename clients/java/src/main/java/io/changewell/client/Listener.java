@@ -28,9 +28,7 @@ final class Listener {
         Set<List<String>> keys = failure == null ? new HashSet<>() : failure.keys;
         for (Change change : changes) if (keys.size() < KEYS_MAX) keys.add(idOf(change));
         long applied = failure == null ? Math.min(busyAfter, Math.max(0, revision - 1)) : failure.applied;
-        String message = error.getMessage();
-        String reason = "A listener failed: " + (message == null || message.isEmpty() ? error.toString() : message);
-        failure = new Failure(applied, revision, reason, keys);
+        failure = new Failure(applied, revision, "A listener failed: " + Rejection.reasonOf(error), keys);
     }
 
     /** A success repairs a failure only if it changes one of its keys. A listener may ignore all other keys. */

@@ -26,6 +26,8 @@ final class LiveCopy {
     final CompletableFuture<Void> allUrlsFailed = new CompletableFuture<>();
     /** Called when the progress of a listener changes the report. */
     volatile Runnable onListenerProgress = () -> {};
+    /** Called when the program may have applied a change. Must take no lock. */
+    volatile Runnable onApplied = () -> {};
     /** The revisions that someone waits for. */
     private final SortedMap<Long, CompletableFuture<Void>> awaited = new TreeMap<>();
     final NewestView newest = new NewestView();
@@ -201,6 +203,7 @@ final class LiveCopy {
         else if (consumer != null && step != null) consumer.add(step, view().revision());
         newest.set(view().advance(copy));
         if (step != null) for (Mailbox<Step> receiver : stepReceivers) receiver.add(step);
+        if (step != null) onApplied.run();
     }
 
     private void set(Status next) {
@@ -237,6 +240,7 @@ final class LiveCopy {
         stepReceivers.remove(mailbox);
         if (consumer == null) return;
         consumer.removeListener(mailbox, keepsFailure);
+        onApplied.run();
         onListenerProgress.run();
     }
 
@@ -250,8 +254,19 @@ final class LiveCopy {
             if (consumer == null) unreportedFailure.set(error);
             throw error;
         } finally {
-            if (consumer != null && consumer.finish(mailbox, step, failure)) onListenerProgress.run();
+            boolean isNews = consumer != null && consumer.finish(mailbox, step, failure);
+            if (isNews && (failure != null || !needsProbe())) onListenerProgress.run();
+            onApplied.run();
         }
+    }
+
+    boolean needsProbe() {
+        return consumer.needsProbe(view().revision());
+    }
+
+    /** The lock keeps the copy at the step that the consumer knows. */
+    synchronized boolean startProbe() {
+        return consumer.startProbe(view().revision());
     }
 
     synchronized CompletableFuture<Void> reached(long revision) {

@@ -7,9 +7,13 @@ package io.changewell.client;
  * @param cause the error of the validator
  */
 record Rejection(Copy copy, long acceptedRevision, Throwable cause) {
+    static String reasonOf(Throwable error) {
+        String message = error.getMessage();
+        return message == null || message.isEmpty() ? error.toString() : message;
+    }
+
     String reason() {
-        String message = cause.getMessage();
-        return message == null || message.isEmpty() ? cause.toString() : message;
+        return reasonOf(cause);
     }
 
     ChangewellException problem() {

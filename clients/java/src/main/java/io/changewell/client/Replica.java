@@ -38,6 +38,8 @@ public final class Replica implements AutoCloseable {
     private final boolean inherit;
     final LiveCopy live;
     private final Reporter reporter;
+    /** Null without a probe. */
+    private final Prober prober;
     private final Follower follower;
     /** Null for a local replica. */
     private volatile Thread thread;
@@ -57,6 +59,8 @@ public final class Replica implements AutoCloseable {
         Http http = client.http.forReplica();
         reporter = new Reporter(http, live);
         live.onListenerProgress = reporter::request;
+        prober = consumer == null || options.probe == null ? null : new Prober(options, live, reporter);
+        if (prober != null) live.onApplied = prober::wake;
         follower = new Follower(http, options, rings, live, reporter);
     }
 
@@ -72,6 +76,7 @@ public final class Replica implements AutoCloseable {
             .thenCompose(ready -> live.settled.completeOnTimeout(null, waitMs, TimeUnit.MILLISECONDS))
             .thenApplyAsync(ready -> {
                 live.log.flush();
+                if (prober != null) prober.start();
                 return this;
             }, Mailbox.THREADS);
         opened.whenComplete((replica, error) -> {
@@ -232,6 +237,7 @@ public final class Replica implements AutoCloseable {
      */
     public void confirm(long revision) {
         if (live.consumer != null) live.consumer.confirm(revision);
+        live.onApplied.run();
         reporter.request();
     }
 
@@ -524,6 +530,7 @@ public final class Replica implements AutoCloseable {
         CompletableFuture<Void> reported = reporter.close(ending);
         live.close();
         if (thread != null) thread.interrupt();
+        if (prober != null) prober.stop();
         reported.join();
     }
 }

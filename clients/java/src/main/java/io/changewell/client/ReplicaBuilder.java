@@ -3,6 +3,7 @@ package io.changewell.client;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -27,6 +28,9 @@ public final class ReplicaBuilder {
     String consumerInstance;
     List<String> consumerCollections;
     boolean confirmsManually;
+    Callable<Boolean> probe;
+    Duration readyTimeout = Duration.ofMinutes(2);
+    boolean isJob;
     /** Null for the default. */
     private Duration waitForCurrent;
 
@@ -247,6 +251,47 @@ public final class ReplicaBuilder {
      */
     public ReplicaBuilder confirmManually() {
         confirmsManually = true;
+        return this;
+    }
+
+    /**
+     * Sets a probe that says whether the program works. The replica confirms a change only after a call has passed with
+     * it. It calls the probe after each change, and every one or two seconds. Calls do not overlap, and the first one
+     * can start before {@link #open()} returns. After five seconds, a call fails, and its thread is interrupted.
+     *
+     * @param function returns true if the program works; everyone who can read the tenant sees the message of an
+     *     exception
+     * @return this builder
+     */
+    public ReplicaBuilder readiness(Callable<Boolean> function) {
+        probe = Objects.requireNonNull(function, "The probe must not be null.");
+        return this;
+    }
+
+    /**
+     * Sets how long the {@link #readiness(Callable) probe} may fail after the start or after a change, before the
+     * program counts as unready.
+     *
+     * @param time the default is two minutes
+     * @return this builder
+     * @throws IllegalArgumentException if the time is not positive
+     */
+    public ReplicaBuilder readyTimeout(Duration time) {
+        if (time.isNegative() || time.isZero()) {
+            throw new IllegalArgumentException("The ready timeout must be positive, but it is " + time);
+        }
+        readyTimeout = time;
+        return this;
+    }
+
+    /**
+     * Declares a program that does its work and ends. It gets no trials, and no write waits for it. Call
+     * {@link Replica#close()} after a success, and {@link Replica#fail(long, String)} after a failure.
+     *
+     * @return this builder
+     */
+    public ReplicaBuilder job() {
+        isJob = true;
         return this;
     }
 

@@ -19,7 +19,7 @@ final class Reporter {
     private static final long CLOSE_MS_MAX = 500;
     /** A writer may be waiting for the report of a failure. */
     private static final long FAIL_MS_MAX = 3000;
-    private static final ScheduledThreadPoolExecutor TIMERS =
+    static final ScheduledThreadPoolExecutor TIMERS =
         new ScheduledThreadPoolExecutor(1, task -> Mailbox.daemon(task, "changewell-timer"));
 
     static {
@@ -162,21 +162,34 @@ final class Reporter {
 
     /** Returns true if the node has accepted the report. */
     private boolean send(Subject subject, Ending ending) {
-        Node node = http.nodes.current();
-        String path = "/tenants/" + Http.escape(subject.copy.identity.tenantId()) + "/consumers";
-        byte[] body = Json.encode(
-            live.consumer.report(subject.copy.revision, subject.rejection, subject.trialRejection, ending));
-        try (Response response = http.sendShort(node, http.request(node, path)
-                .header(ConsumerState.ID_HEADER, live.consumer.id)
-                .header("Content-Type", "application/json").POST(BodyPublishers.ofByteArray(body)))) {
-            if (response.status >= 300) throw response.problem();
-            succeeded(Json.readObject(response.text()).get("reportSeconds") instanceof Number seconds
-                ? seconds.doubleValue() : 0);
+        try {
+            succeeded(post(subject, ending, false));
             return true;
         } catch (RuntimeException | InterruptedException error) {
             failed(ChangewellException.of(error));
             return false;
         }
+    }
+
+    /** Returns the interval that the node asks for in seconds, or 0. */
+    private double post(Subject subject, Ending ending, boolean isForOlderNode) throws InterruptedException {
+        Node node = http.nodes.current();
+        String path = "/tenants/" + Http.escape(subject.copy.identity.tenantId()) + "/consumers";
+        byte[] body = Json.encode(live.consumer.report(
+            subject.copy.revision, subject.rejection, subject.trialRejection, ending, isForOlderNode));
+        ChangewellException problem;
+        try (Response response = http.sendShort(node, http.request(node, path)
+                .header(ConsumerState.ID_HEADER, live.consumer.id)
+                .header("Content-Type", "application/json").POST(BodyPublishers.ofByteArray(body)))) {
+            if (response.status < 300) {
+                Object interval = Json.readObject(response.text()).get("reportSeconds");
+                return interval instanceof Number seconds ? seconds.doubleValue() : 0;
+            }
+            problem = response.problem();
+        }
+        if (problem.status() != 400 || isForOlderNode || !live.consumer.hasNewMembers()) throw problem;
+        // The next report has all members again, because it can reach a newer node.
+        return post(subject, ending, true);
     }
 
     private synchronized void succeeded(double reportSeconds) {

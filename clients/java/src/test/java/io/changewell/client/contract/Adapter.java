@@ -51,6 +51,7 @@ public final class Adapter {
         final List<Long> validated;
         final CompletableFuture<Void> resumed = new CompletableFuture<>();
         LocalReplica local;
+        FakeProbe probe;
 
         Session(CompletableFuture<Replica> opened, List<Long> validated) {
             this.validated = validated;
@@ -159,6 +160,7 @@ public final class Adapter {
         else if (consumer.has("name")) builder.consumer(consumer.text("name"));
         if (consumer.has("collections")) builder.consumerCollections(consumer.texts("collections"));
         if (consumer.has("manual")) builder.confirmManually();
+        if (consumer.has("job")) builder.job();
     }
 
     private static Object fetch(Call call) {
@@ -202,7 +204,12 @@ public final class Adapter {
         if (call.has("waitForCurrentMs")) builder.waitForCurrent(Duration.ofMillis(call.number("waitForCurrentMs")));
         List<Long> validated = new CopyOnWriteArrayList<>();
         if (call.has("rejectText")) builder.validator(view -> validate(view, call.text("rejectText"), validated));
-        return add(call, new Session(builder.openAsync(Duration.ofMillis(call.number("timeoutMs"))), validated));
+        FakeProbe probe = call.has("answers") ? new FakeProbe(call.texts("answers")) : null;
+        if (probe != null) builder.readiness(probe);
+        if (call.has("readyTimeoutMs")) builder.readyTimeout(Duration.ofMillis(call.number("readyTimeoutMs")));
+        Session session = new Session(builder.openAsync(Duration.ofMillis(call.number("timeoutMs"))), validated);
+        session.probe = probe;
+        return add(call, session);
     }
 
     private static CompletableFuture<Object> openLocal(Call call) {
@@ -269,6 +276,8 @@ public final class Adapter {
             }
             case "index" -> index(call);
             case "steps" -> steps(call.session());
+            case "answer" -> call.session().probe.answer(call.texts("answers"));
+            case "probes" -> call.session().probe.calls();
             case "listen" -> listen(call);
             case "resume" -> {
                 call.session().resumed.complete(null);
