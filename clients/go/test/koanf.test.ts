@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { test } from 'tap'
-import { codeOf } from '../../../test/docs/code.ts'
+import { blocksOf } from '../../../test/docs/code.ts'
 import { goLibraries } from '../../../test/prepare/go.ts'
 import { keysPath, startNodeWithCollection } from '../../../test/support/node.ts'
 import { without } from '../../../test/support/requirements.ts'
@@ -11,7 +11,7 @@ import { buildProgram } from './build-program.ts'
 test('loads each state into koanf, and rejects keys that cannot be nested', { skip: without('go') || goLibraries.missing }, async (t) => {
   const program = await buildProgram(t, `package main
     import ("changewell"; "context"; "fmt"; "os"; "sync/atomic"; "time"; "github.com/knadh/koanf/v2")
-    ${await codeOf('clients/go/README.md', 'go')}
+    ${(await blocksOf('clients/go/README.md', 'go')).at(-1)}
     func main() {
       replica, _ := changewell.Open(context.Background(), changewell.Options{URLs: os.Args[1:], Tenant: "acme", Consumer: changewell.Consumer{Manual: true}})
       go follow(context.Background(), replica)

@@ -4,15 +4,18 @@ import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
 import t from 'tap'
+import { start, type RunningCommand } from '../../../test/app/command.ts'
 import { files, tokenOf } from '../../../test/auth/files.ts'
 import { mavenRepository, offline } from '../../../test/prepare/maven.ts'
 import { authority, leaf, PemFolder } from '../../../test/support/certificates.ts'
 import { matches } from '../../../test/support/matches.ts'
 import { maven } from '../../../test/support/maven.ts'
-import { startNode, startNodeWithCollection } from '../../../test/support/node.ts'
+import { keysPath, startNode, startNodeWithCollection } from '../../../test/support/node.ts'
 import { project } from '../../../test/support/project.ts'
 import { without } from '../../../test/support/requirements.ts'
 import { tempDir } from '../../../test/support/temp-dir.ts'
+import { waitFor } from '../../../test/support/wait-for.ts'
+import { recordReports } from './record-reports.ts'
 
 const run = promisify(execFile)
 const folder = join(project, 'clients/java')
@@ -49,6 +52,24 @@ t.test('the Java client', { skip: without('mvn') || mavenRepository.missing }, a
       '[Change[collection=settings, key=checkout, text={"currency":"EUR"}, previousText=null]]',
       '{"currency":"EUR"}',
     ])
+  })
+
+  await t.test('runs the examples of its README for a probe and a job', async (t) => {
+    const node = await startNodeWithCollection(t)
+    const { url, reports } = await recordReports(t, node.url)
+    const cwd = tempDir(t)
+    const launch = (part: string, ending = ''): RunningCommand => {
+      const code = examples.find((each) => each.includes(part))!.replace('8080', new URL(url).port)
+      writeFileSync(join(cwd, 'Main.java'), `import io.changewell.client.*; import java.net.Socket;
+        class Main { public static void main(String[] args) throws Exception { ${code} ${ending} } }`)
+      return start(t, ['Main.java'], { CHANGEWELL_URL: url, CHANGEWELL_CACHE: tempDir(t) }, { program: ['java', '-cp', jar], cwd })
+    }
+    const { revision } = (await node.put(`${keysPath}/days`, { data: 7 })).body
+    matches(t, [await launch('.job()').ended, reports.at(-1)], [{ code: 0, stdout: '7\n' }, { job: true, stopped: true, revision }])
+    await node.put(`${keysPath}/days`, { data: 'week' })
+    matches(t, [await launch('.job()').ended, reports.at(-1)], [{ code: 1 }, { failed: true, rejected: { revision: revision + 1 } }])
+    launch('.readiness(', 'Thread.currentThread().join();')
+    await t.resolves(waitFor(() => reports.at(-1)!.readiness?.state === 'ready', 'the probe', 60))
   })
 
   await t.test('runs on the module path', async (t) => {
@@ -113,6 +134,7 @@ t.test('the Java client', { skip: without('mvn') || mavenRepository.missing }, a
     mkdirSync(join(cwd, 'classes'))
     writeFileSync(join(cwd, 'Examples.java'), `
       import io.changewell.client.*;
+      import java.net.Socket;
       import java.time.Duration;
       import java.util.concurrent.Flow;
       import java.util.concurrent.TimeUnit;
