@@ -24,6 +24,7 @@ const cases = [
   ['two shells and a pipeline', 'trap : TERM; sh -c \'trap : TERM; "$NODE" service.cjs | cat\'; true', 'SIGTERM'],
   ['a redirected input', 'trap : TERM; "$NODE" service.cjs < service.cjs; true', 'SIGTERM'],
   ['a helper in the background', 'trap : TERM; sleep 600 & "$NODE" service.cjs; true', 'SIGTERM'],
+  ['a script that ignores SIGINT', 'trap "" INT; trap : TERM; sh -c \'trap : TERM; "$NODE" service.cjs; true\'; true', 'SIGTERM'],
   ['a trap that picks the signal', 'trap \'sleep 0.2 && kill -QUIT $!; wait\' TERM; "$NODE" service.cjs & wait', 'SIGQUIT'],
 ] as const
 
@@ -48,6 +49,21 @@ for (const shell of ['sh', 'bash']) {
     }
   })
 }
+
+t.test('leaves the signal to the trap if a job in the background keeps the input', async (t) => {
+  const { site, launch } = await setUp(t)
+  writeFileSync(join(site.folder, 'service.sh'), 'trap "echo SIGTERM" TERM; trap exit USR1; echo started; while :; do sleep 600 & wait; done')
+  const scripts = [
+    ['bash', 'trap \'sleep 0.3; kill -USR1 $!; wait\' TERM; sh service.sh <&0 & wait', 'started\n'],
+    ['dash', 'trap \'sleep 0.2; kill -QUIT $!; wait\' TERM; exec 3<&0; "$NODE" service.cjs <&3 & wait', 'started\nSIGQUIT\n'],
+  ] as const
+  for (const [shell, script, output] of scripts) {
+    const command = launch(['run', config, '--', shell, '-c', script])
+    await command.waitForOutput(/started/)
+    command.child.kill('SIGTERM')
+    t.equal((await command.ended).stdout, output, shell)
+  }
+})
 
 t.test('passes each stop signal through a shell, also for lock and --once', async (t) => {
   const { launch } = await setUp(t)
