@@ -1,11 +1,8 @@
-import { execFile, spawn } from 'node:child_process'
-import { closeSync, constants, openSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { spawn } from 'node:child_process'
+import { closeSync } from 'node:fs'
 import type { Socket } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import type { Writable } from 'node:stream'
-import { promisify } from 'node:util'
+import { openPipe } from './open-pipe.ts'
 
 export interface OutputRelay {
   /** Standard output and standard error for a child process. */
@@ -35,21 +32,5 @@ export async function startOutputRelay (onOutput: (text: string) => void): Promi
       for (const descriptor of Object.values(pipe ?? {})) closeSync(descriptor as number)
       return closed
     },
-  }
-}
-
-/**
- * The pipes of Node.js are sockets, with which a script cannot open /dev/stdout or /dev/stderr on Linux.
- *
- * @throws if there is no writable folder for temporary files
- */
-async function openPipe (): Promise<{ reader: number, writer: number }> {
-  const folder = await mkdtemp(join(tmpdir(), 'changewell-'))
-  try {
-    const path = join(folder, 'output')
-    await promisify(execFile)('mkfifo', [path])
-    return { reader: openSync(path, constants.O_RDONLY | constants.O_NONBLOCK), writer: openSync(path, 'w') }
-  } finally {
-    await rm(folder, { recursive: true, force: true })
   }
 }

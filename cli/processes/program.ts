@@ -2,6 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { ExplainedError } from '../../lib/explained-error.ts'
+import type { CapturedOutput } from './captured-output.ts'
 import { inheritedInput } from './foreground.ts'
 import { exitWith, sendSignal, forwardSuspension, startWatchdog } from './process-group.ts'
 import { ProcessTree, terminalSession, type JointSession } from './process-tree.ts'
@@ -18,6 +19,8 @@ export interface ProgramOptions {
    * session, and a new session has no terminal.
    */
   sharesTerminal?: boolean
+  /** By default, the program shares standard error with this process. */
+  errorOutput?: CapturedOutput | undefined
 }
 
 /** This variable identifies the processes of a program. */
@@ -39,7 +42,7 @@ export class Program {
   readonly #hasOwnGroup: boolean
   #stopped: Promise<void> | undefined
 
-  private constructor (child: ChildProcess, shared: JointSession | undefined, release: () => void) {
+  private constructor (child: ChildProcess, shared: JointSession | undefined, release: () => Promise<void>) {
     this.#child = child
     this.#tree = new ProcessTree(child, shared)
     this.#hasOwnGroup = shared === undefined
@@ -48,15 +51,17 @@ export class Program {
     this.ended = this.exited.then(async (exit) => {
       await (this.#stopped ?? this.#tree.end(leftoverMs))
       endForwarding?.()
-      release()
+      await release()
       return exit
     })
   }
 
   /** @throws ExplainedError with the exit code of a shell: 127 for a missing program, 126 for other failures */
   static async start (
-    [file, ...words]: string[], environment: NodeJS.ProcessEnv, { sharesTerminal = false }: ProgramOptions = {}
+    [file, ...words]: string[], environment: NodeJS.ProcessEnv, options: ProgramOptions = {}
   ): Promise<Program> {
+    const { sharesTerminal = false, errorOutput } = options
+    let child: ChildProcess | undefined
     const marker = randomUUID()
     const session = sharesTerminal ? terminalSession() : undefined
     const shared = session === undefined ? undefined : { session, marker }
@@ -64,15 +69,21 @@ export class Program {
     try {
       // A shell in between could report the id itself, but would drop variables with names such as db.host.
       const env = { ...environment, [markerVariable]: marker }
-      const child = spawn(file!, words, { env, detached: shared === undefined, stdio: [inheritedInput(), 1, 2] })
+      const stdio = [inheritedInput(), 1, errorOutput?.target ?? 2]
+      child = spawn(file!, words, { env, detached: shared === undefined, stdio })
       if (child.pid === undefined) await once(child, 'spawn')
       watchdog.write(`${child.pid}\n`)
-      return new Program(child, shared, () => watchdog.end('\n'))
+      return new Program(child, shared, async () => {
+        watchdog.end('\n')
+        await errorOutput?.finish()
+      })
     } catch (error) {
       watchdog.end('\n\n')
       const { code } = error as NodeJS.ErrnoException
       const fix = code === 'E2BIG' ? 'The variables are too large in total.' : 'Check its name and its permissions.'
       throw new ExplainedError(`cannot start ${file} (${code}). ${fix}`, code === 'ENOENT' ? 127 : 126)
+    } finally {
+      errorOutput?.attach(child)
     }
   }
 

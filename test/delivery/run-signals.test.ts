@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'tap'
 import { start } from '../app/command.ts'
@@ -85,6 +85,19 @@ test('keeps the program running after standard error was closed', async (t) => {
   await once(command.child.stderr!.destroy(), 'close')
   matches(t, await site.settled(await site.write({ A: '1' })), { state: 'current' })
   t.equal(command.output.stdout, 'A=\nA=1\n')
+})
+
+test('kills a probe that hangs, with its children', async (t) => {
+  const site = await Site.start(t)
+  const pids = join(site.folder, 'pids')
+  const script = 'timeout 600 sh -c \'echo $$ >> "$HOME/pids"; exec sleep 600\' & wait'
+  const command = site.start(['run', config, '--ready-exec', script, '--', 'sleep', '600'])
+  const read = (): number[] => existsSync(pids) ? readFileSync(pids, 'utf8').trim().split('\n').map(Number) : []
+  await waitFor(() => read().length === 2, 'the second probe')
+  t.equal(isRunning(read()[0]!), false)
+  command.child.kill('SIGTERM')
+  await command.ended
+  await waitFor(() => !read().some(isRunning), 'the end of the last probe')
 })
 
 const container = ['--pid', '--fork', '--kill-child', '--mount-proc']

@@ -98,13 +98,20 @@ export class Fallback {
     await this.#save()
   }
 
-  /** Notes that the running values are those of a later revision. It can commit a trial, or seal values again. */
+  /** Like `started`, but the values can also be the running ones, from a later revision or sealed again. */
   async confirmed ({ revision, variables }: Values): Promise<void> {
     if (this.#running === undefined) return await this.started({ revision, variables })
     const [running] = this.#content.entries
     if (running!.revision === revision) return
     Object.assign(running!, { revision, variables })
     await this.#save()
+  }
+
+  /** Notes that a rollout has committed the running values. A crash must not bring back earlier ones. */
+  async proved (values: Values): Promise<void> {
+    this.#stopClock()
+    this.#content.entries = [{ revision: values.revision, variables: values.variables, ranMs: this.#trialMs }]
+    await this.started(values)
   }
 
   /** Notes that the program no longer runs with the first entry. A blame stays. */

@@ -1,8 +1,10 @@
 import { constants } from 'node:os'
 import { basename } from 'node:path'
 import { stderr } from 'node:process'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { InvalidArgumentError, Option, type Command } from 'commander'
 import { ExplainedError } from '../../../lib/explained-error.ts'
+import { backoffMs } from '../../../lib/retry.ts'
 import { environmentWith } from '../../../app/config.ts'
 import { collectionArgument } from '../../options/arguments.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
@@ -14,6 +16,11 @@ import { FailedInstances } from './failed-instances.ts'
 import { Fallback } from './fallback.ts'
 import { forwardSignals } from '../../processes/forward-signals.ts'
 import { exitLike, Program, type Exit } from '../../processes/program.ts'
+import { LastEnd } from './last-end.ts'
+import type { Outcome } from './outcomes.ts'
+import { addProbeOptions } from './probe-options.ts'
+import { runJob } from './run-job.ts'
+import { Service } from './service.ts'
 import { addSubscriptionOptions, ringChoiceOf, Subscription, type SubscriptionOptions } from './subscription.ts'
 import { Supervisor, type SupervisorOptions } from './supervisor.ts'
 import { openVariables, variablesOf } from './variables.ts'
@@ -23,7 +30,12 @@ interface Options extends SubscriptionOptions, Omit<SupervisorOptions, 'opener'>
   /** In seconds. */
   trialTime: number
   restart?: true
+  job?: true
 }
+
+/** Delays before `--restart` starts a program that has ended during its start. */
+const restartMsMin = 1000
+const restartMsMax = 30_000
 
 export default function runCommand (command: Command): void {
   addNodeOptions(command)
@@ -32,15 +44,19 @@ export default function runCommand (command: Command): void {
     .usage('[options] <collection> -- <program> [arguments...]')
     .addArgument(collectionArgument())
     .argument('<program...>', 'The program and its arguments')
+  addProbeOptions(command, ['once', 'job'])
+    .addOption(new Option('--report-output', 'Add the last error from standard error to the reason of a failure. All readers of the tenant see it, ' +
+      'and so does the chat. Sealed values and the credentials of this command are hidden.').conflicts('once'))
     .addOption(new Option('--signal <name>', 'After a change, send this signal, such as HUP, instead of a restart. The variables stay the same, so the change is confirmed only with --confirm-signal.')
       .argParser(parseSignal).conflicts('once'))
     .option('--confirm-signal', 'Confirm a change if the program still runs --start-time after the signal. For a program that fetches its values itself.')
-    .option('--once', 'Ignore later changes')
+    .option('--once', 'Ignore later changes, and report nothing')
+    .addOption(new Option('--job', 'Like --once, but report whether the program has exited with 0').conflicts(['once', 'signal', 'restart']))
     .addOption(new Option('--restart', 'If the program fails with new values after --start-time, start it with the previous ones instead of exiting. ' +
       'For a machine without a service manager.').conflicts('once'))
     .addOption(new Option('--allow <name>', 'Accept a key that could take over the program, such as PATH. Repeat the option for several keys.')
       .argParser((name, names: string[] = []) => [...names, name]))
-    .addOption(durationOption('--start-time <duration>', 'Values are confirmed when the program has run this long. If it fails sooner, it returns to the previous values.').default(1, '1s'))
+    .addOption(durationOption('--start-time <duration>', 'Values are confirmed when the program has run this long, and its probe has passed. If it fails sooner, it returns to the previous values.').default(1, '1s'))
     .addOption(durationOption('--trial-time <duration>', 'If the program fails this soon with new values, its next start gets the previous values').default(600, '10m'))
     .addOption(durationOption('--stop-timeout <duration>', 'Time between SIGTERM and SIGKILL in a restart').default(10, '10s'))
   addWithholdOption(command)
@@ -51,8 +67,10 @@ A string becomes its text, and another value its JSON. Keys replace variables wi
 
 Examples:
   changewell run shop/env --restart -- node app.js
+  changewell run acme/production/env --ready http://127.0.0.1:8080/health -- python app.py
   changewell run acme/production/env --withhold-credentials -- python app.py
   changewell run acme/production/env --rings canary=5,early=25 -- python app.py
+  changewell run acme/production/env --job -- ./nightly-report.sh
   changewell run acme/production/env --once -- ./migrate.sh`)
 }
 
@@ -66,7 +84,7 @@ async function run (target: Target, words: string[], options: Options): Promise<
   if (options.confirmSignal && options.signal === undefined) throw new ExplainedError('--confirm-signal needs a signal. Add --signal HUP, for example.', 2)
   if (options.restart && options.cache === false) throw new ExplainedError('--restart needs the previous values on disk. Remove --no-cache.', 2)
   const name = basename(words[0]!).replace(/\p{Cc}/gu, '?').slice(0, 128) || 'run'
-  exitLike(await (options.once ? runOnce : supervise)(target, words, { ...options, name: options.name ?? name }))
+  exitLike(await (options.once ? runOnce : runAndReport)(target, words, { ...options, name: options.name ?? name }))
 }
 
 /** Never uses earlier values: a job must not run twice, and no list of consumers would show it. */
@@ -81,47 +99,64 @@ async function runOnce (target: Target, words: string[], options: Options & { na
   return await (program = await Program.start(words, environment, { sharesTerminal: true })).ended
 }
 
-/** @param fallback that of the previous start, because it may have failed to store its blame on disk */
-async function supervise (
-  target: Target, words: string[], options: Options & { name: string }, fallback?: Fallback
-): Promise<Exit> {
-  const opener = await Opener.of(target.collection, options)
+/** Runs a job or a service as a consumer. With `--restart`, each start after a failure is a new consumer process. */
+async function runAndReport (target: Target, words: string[], options: Options & { name: string }): Promise<Exit> {
+  const supervision = { ...options, opener: await Opener.of(target.collection, options) }
   // The values of one ring must not be the fallback of another.
   const source = { ...target, tenant: ringChoiceOf(target, options)?.own ?? target.tenant }
   const failedInstances = new FailedInstances(options, source)
+  // A restart keeps this object, because it may have failed to store its blame on disk.
+  let fallback: Fallback | undefined
+  for (let quickRestarts = 0; ;) {
+    const subscription = await subscribe(target, options, failedInstances)
+    let service: Service
+    let outcome: Outcome
+    try {
+      const { folder } = subscription
+      if (!options.job) fallback ??= await Fallback.open(folder, [source, words], options.trialTime)
+      const lastEnd = await LastEnd.open(folder, [source, words])
+      service = new Service(subscription, words, options)
+      outcome = fallback === undefined
+        ? await runJob(subscription, service, supervision)
+        : await new Supervisor(subscription, service, fallback, lastEnd, supervision).run()
+      await report(subscription, outcome, fallback)
+      if (outcome.failure !== undefined) await failedInstances.add(subscription.instance)
+    } finally {
+      await subscription.close()
+    }
+    const { exit, canRestart } = outcome
+    if (exit instanceof Error) throw exit
+    if (!options.restart || !canRestart || !service.stops.release()) return exit
+    stderr.write(`changewell: starting ${words[0]} again\n`)
+    if (service.hasStarted) quickRestarts = 0
+    else await exitOnSignal(sleep(backoffMs(quickRestarts++, restartMsMin, restartMsMax)))
+  }
+}
+
+async function subscribe (
+  target: Target, options: Options & { name: string }, failedInstances: FailedInstances
+): Promise<Subscription> {
   const instance = await failedInstances.take()
-  let subscription: Subscription
+  // After a signal, a program would fetch the committed values.
+  const trials = options.signal === undefined ? undefined : false
   try {
-    // After a signal, a program would fetch the committed values.
-    const trials = options.signal && { trials: false as const }
-    const consumer = { name: options.name, ...instance && { instance }, ...trials }
-    subscription = await exitOnSignal(Subscription.open(target, options, consumer))
+    const consumer = { name: options.name, instance, trials, job: options.job } as const
+    return await exitOnSignal(Subscription.open(target, options, consumer))
   } catch (error) {
     if (instance !== undefined) await failedInstances.add(instance)
     throw error
   }
-  let supervisor: Supervisor
-  let exit: Exit
-  try {
-    fallback ??= await Fallback.open(subscription.folder, [source, words], options.trialTime)
-    supervisor = new Supervisor(subscription, fallback, words, { ...options, opener })
-    const { exit: end, failure } = await supervisor.run()
-    if (failure !== undefined) {
-      await subscription.fail(failure.revision, failure.reason, fallback.lastGood?.revision)
-      await failedInstances.add(subscription.instance)
-    }
-    if (end instanceof Error) throw end
-    exit = end
-    if (failure === undefined) return exit
-    stderr.write(`changewell: ${failure.reason} with the values of ${failure.trial ? 'a trial' : `revision ${failure.revision}`}\n`)
-    // Without other values to return to, a restart would only repeat the failure.
-    if (!options.restart || !(failure.trial || fallback.hasBlame)) return exit
-  } finally {
-    await subscription.close()
-  }
-  if (!supervisor.release()) return exit
-  stderr.write(`changewell: starting ${words[0]} again\n`)
-  return await supervise(target, words, options, fallback)
+}
+
+async function report (
+  subscription: Subscription, { exit, failure, endedBy }: Outcome, fallback: Fallback | undefined
+): Promise<void> {
+  if (failure === undefined) return await subscription.close(endedBy)
+  const { revision, reason, isTrial } = failure
+  if (endedBy === 'program') await subscription.crash(revision, reason)
+  else await subscription.fail(revision, reason, fallback?.lastGood?.revision)
+  if (exit instanceof Error) return
+  stderr.write(`changewell: ${reason} with the values of ${isTrial ? 'a trial' : `revision ${revision}`}\n`)
 }
 
 /** The first process of a container would ignore the signals while it waits. */

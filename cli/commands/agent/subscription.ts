@@ -4,9 +4,11 @@ import { join } from 'node:path'
 import { stderr } from 'node:process'
 import { isDeepStrictEqual } from 'node:util'
 import { InvalidArgumentError, Option, type Command } from 'commander'
-import { newInstance } from '../../../clients/node/src/consumer.ts'
+import { newInstance, type ConsumerOptions } from '../../../clients/node/src/consumer.ts'
 import { ChangewellError, isRejection } from '../../../clients/node/src/error.ts'
+import type { Readiness } from '../../../clients/node/src/readiness.ts'
 import { Replica, type ReplicaOptions } from '../../../clients/node/src/replica.ts'
+import type { Ending } from '../../../clients/node/src/reporter.ts'
 import { parseRings, RingChoice } from '../../../clients/node/src/rings.ts'
 import type { Status } from '../../../clients/node/src/status.ts'
 import type { View } from '../../../clients/node/src/view.ts'
@@ -23,6 +25,7 @@ import { unsealOption, type KeyValue, type UnsealOptions } from '../../sealing/o
 import { inLine } from '../../terminal/guard.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { lacksInheritance } from '../../api/old-node.ts'
+import { Credentials } from './credentials.ts'
 
 export interface SubscriptionOptions extends UnsealOptions {
   url: string
@@ -47,7 +50,7 @@ export interface State {
 /** With a copy on disk, the command waits this long for a node before it uses the copy. */
 const currentMs = 3000
 
-/** Without a copy, `--once` waits this long for the data. */
+/** Without a copy, `--once` and `--job` wait this long for the data. */
 const onceMs = 30_000
 
 /** Adds the options that `sync` and `run` have in common. */
@@ -90,6 +93,7 @@ export class Subscription {
   readonly instance: string
   readonly #replica: Replica
   readonly #target: Target
+  readonly #credentials: Credentials
   /** The replica does not keep the process running. */
   readonly #keepAlive = setInterval(() => {}, 2 ** 30)
   #changed: Promise<void>
@@ -97,7 +101,10 @@ export class Subscription {
   /** The trial of the last `read`. */
   #trial: string | null = null
 
-  private constructor (replica: Replica, target: Target, folder: string | undefined, instance: string) {
+  private constructor (
+    replica: Replica, target: Target, folder: string | undefined, instance: string, credentials: Credentials
+  ) {
+    this.#credentials = credentials
     this.folder = folder
     this.instance = instance
     this.#replica = replica
@@ -114,7 +121,7 @@ export class Subscription {
 
   /** @throws ExplainedError if there is neither a usable node nor a copy, or no such collection */
   static async open (
-    target: Target, options: SubscriptionOptions, consumer: { name: string, instance?: string, trials?: false }
+    target: Target, options: SubscriptionOptions, consumer: ConsumerOptions & { name: string }
   ): Promise<Subscription> {
     const folder = folderOf(options)
     const instance = options.instance ?? consumer.instance ?? newInstance()
@@ -123,19 +130,20 @@ export class Subscription {
     if (rings !== undefined) stderr.write(`changewell: ${inLine(rings.description)}\n`)
     // Node.js would print the warnings of the client library with its process id and a hint for programmers.
     process.removeAllListeners('warning').on('warning', ({ message }) => printWarning(message))
+    const credentials = new Credentials(await clientOptionsOf(options.url))
     const replica = await openReplica({
-      ...await clientOptionsOf(options.url),
+      ...credentials.options,
       tenant: target.tenant,
       folder,
       waitForCurrentMs: currentMs,
       logProblems: false,
-      signal: options.once ? AbortSignal.timeout(onceMs) : undefined,
+      signal: options.once || consumer.job ? AbortSignal.timeout(onceMs) : undefined,
       // A command that ignores later changes must not delay writers that wait for consumers.
       consumer: options.once
         ? false
         : { ...consumer, instance, name, collections: [target.collection], manual: true },
     }, rings)
-    const subscription = new Subscription(replica, target, folder, instance)
+    const subscription = new Subscription(replica, target, folder, instance, credentials)
     if (subscription.#currentState().committed === null) {
       await subscription.close()
       throw await missingCollection(await openCall(options.url, { timeoutMs: nodeTimeoutMs }), target)
@@ -167,6 +175,15 @@ export class Subscription {
     return this.read()
   }
 
+  /** The credentials of this command. */
+  get secrets (): string[] {
+    return this.#credentials.secrets
+  }
+
+  reportReadiness (readiness: Readiness): void {
+    this.#replica.reportReadiness(readiness)
+  }
+
   confirm (revision: number): void {
     this.#replica.confirm(revision)
   }
@@ -188,8 +205,13 @@ export class Subscription {
     return this.#replica.fail(revision, reason)
   }
 
-  close (): Promise<void> {
-    return this.#replica.close().finally(() => clearInterval(this.#keepAlive))
+  /** Like `fail`, but does not blame the values. */
+  crash (revision: number, reason: string): Promise<void> {
+    return this.#replica.fail(revision, reason, { endedBy: 'program' })
+  }
+
+  close (endedBy?: Ending['endedBy']): Promise<void> {
+    return this.#replica.close({ endedBy }).finally(() => clearInterval(this.#keepAlive))
   }
 
   #currentState (): State {

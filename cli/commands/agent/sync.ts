@@ -13,8 +13,11 @@ import { printWarning } from '../../terminal/print-warning.ts'
 import type { Target } from '../../api/target.ts'
 import { layoutOf } from '../../files/write-files.ts'
 import { addWithholdOption } from '../../processes/withhold-credentials.ts'
+import type { OutputTail } from '../../processes/output-tail.ts'
+import { Confirmer } from './confirmer.ts'
 import type { Files } from './destination.ts'
 import { flagFileOf } from './flag-file.ts'
+import { addProbeOptions, type ProbeOptions } from './probe-options.ts'
 import { stableInstance } from './stable-instance.ts'
 import { addSubscriptionOptions, Subscription, type SubscriptionOptions } from './subscription.ts'
 import { SyncedFile } from './synced-file.ts'
@@ -23,13 +26,17 @@ import { Synchronizer, type Scripts } from './synchronizer.ts'
 import { variableText } from './variables.ts'
 import { Opener, type KeyValue } from '../../sealing/opener.ts'
 import { renderOpened } from './opened-files.ts'
+import { withoutSecrets } from './without-secrets.ts'
 
-interface Options extends SubscriptionOptions, Scripts, NestOptions {
+interface Options extends SubscriptionOptions, Scripts, ProbeOptions, NestOptions {
   format: 'json' | 'yaml'
   flagd?: true
   text?: boolean
   repair: boolean
 }
+
+/** A report has room for this much output of a script. */
+const outputLengthMax = 800
 
 export default function sync (command: Command): void {
   addWithholdOption(addNodeOptions(command))
@@ -39,9 +46,10 @@ export default function sync (command: Command): void {
     .argument('<path>', `A folder with one file for each key, or a ${extensions} file for all keys`)
     .option('--check <script>', 'Run this shell command on the new files. If it fails, the last good files return.')
     .option('--exec <script>', 'Run this shell command at the start, and after each change of the files that has passed --check')
-    .addOption(durationOption('--timeout <duration>', 'Time limit for each script').default(60, '60s'))
+    .addOption(durationOption('--timeout <duration>', 'Time limit for --check and for --exec').default(60, '60s'))
+  addProbeOptions(command)
     .option('--no-repair', 'Leave files that were edited or deleted as they are, until the next write')
-    .option('--once', 'Write the files once and exit')
+    .option('--once', 'Write the files once and exit. With a probe, wait for it, and fail after --ready-timeout.')
     .addOption(new Option('--format <format>', 'Format of the files in a folder').choices(['json', 'yaml']).default('json'))
     .option('--text', 'In a folder, write each string as a text file with the name of its key (default)')
     .option('--no-text', 'In a folder, also write strings in the format of --format')
@@ -51,7 +59,7 @@ export default function sync (command: Command): void {
     .action(run)
     .addHelpText('after', `
 Examples:
-  changewell sync acme/production/nginx /etc/nginx/conf.d --check 'nginx -t' --exec 'nginx -s reload'
+  changewell sync acme/production/nginx /etc/nginx/conf.d --check 'nginx -t' --exec 'nginx -s reload' --ready http://127.0.0.1/
   changewell sync acme/production/config app.yaml --once
   changewell sync acme/production/flags flags.json --flagd
   changewell sync acme/production/env .env --name billing --exec 'systemctl restart billing'`)
@@ -74,14 +82,21 @@ async function run (target: Target, path: string, options: Options, command: Com
       : await SyncedFile.open(resolve(path), newFileMode)
     const render = (values: KeyValue[]): Promise<Files> => (
       format === null ? renderToFolder(values, options) : renderToFile(values, format, options))
+    // A script can print the files, also those with the opened values of an earlier process.
+    const quote = opener.hasKeys ? undefined : (output: OutputTail) => endOf(output, subscription.secrets)
+    const confirmer = new Confirmer(subscription, options, quote)
     await new Synchronizer(subscription, destination, {
-      ...options, path, render: renderOpened(render, opener, path), hidesOutput: opener.hasKeys,
+      ...options, path, render: renderOpened(render, opener, path), quote, confirmer,
     }).run()
   } catch (error) {
     throw explainPathFailure(error, path)
   } finally {
     await subscription.close()
   }
+}
+
+function endOf (output: OutputTail, secrets: string[]): string {
+  return withoutSecrets(output, secrets).slice(-outputLengthMax).trim()
 }
 
 async function renderToFolder (values: KeyValue[], { format, text }: Options): Promise<Files> {

@@ -4,8 +4,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { exitWith, stopSignals } from '../../processes/process-group.ts'
 import { printLongWarning, printWarning } from '../../terminal/print-warning.ts'
+import { OutputTail } from '../../processes/output-tail.ts'
 import { runScript } from '../../processes/run-script.ts'
 import type { KeyValue } from '../../sealing/opener.ts'
+import type { Confirmer } from './confirmer.ts'
 import type { Destination, Files } from './destination.ts'
 import { ExpectedFiles } from './expected-files.ts'
 import { RepairPolicy } from './repair-policy.ts'
@@ -23,8 +25,9 @@ interface Options extends Scripts {
   path: string
   once?: true
   repair: boolean
-  /** True if the files can contain opened values. A script can print them, so reports leave its output out. */
-  hidesOutput: boolean
+  /** Returns the part of a script's output that a report may have. Without it, reports have no output. */
+  quote: ((output: OutputTail) => string) | undefined
+  confirmer: Confirmer
   render: (values: KeyValue[]) => Promise<Files>
 }
 
@@ -40,9 +43,6 @@ const retrySeconds = [1, 2, 4, 8, 16, 32, 64]
 
 /** Without files, there is nothing to compare. */
 const idleMs = 60_000
-
-/** A report has room for this much output of a script. */
-const outputLengthMax = 800
 
 /** Applies the newest state after each write, and repairs the files in between. */
 export class Synchronizer {
@@ -84,6 +84,7 @@ export class Synchronizer {
     for (const signal of stopSignals) {
       process.on(signal, () => { if (!this.#isInScript) void this.#stop().then(() => exitWith(signal)) })
     }
+    this.#options.confirmer.start()
     if (this.#options.once) return await this.#runOnce(this.#subscription.read())
     const found = await this.#destination.read().catch(() => null)
     this.#committed = found
@@ -93,9 +94,11 @@ export class Synchronizer {
 
   async #runOnce (state: State): Promise<void> {
     await this.#apply(state)
-    const failure = this.#refusal ?? this.#fault
-    if (failure !== null) this.#subscription.reject(state.revision, failure.reason)
-    process.exitCode = failure === null ? 0 : 1
+    const { confirmer } = this.#options
+    const reason = (this.#refusal ?? this.#fault)?.reason ?? await confirmer.waitForProbe()
+    confirmer.stop()
+    if (reason !== null) this.#subscription.reject(state.revision, reason)
+    process.exitCode = reason === null ? 0 : 1
   }
 
   /** Applies a state, and then retries and repairs until the next write. */
@@ -106,7 +109,8 @@ export class Synchronizer {
     await this.#apply(state)
     for (let attempt = 0, reported = '', isFirst = true; ; isFirst = false) {
       const reason = (this.#refusal ?? this.#fault)?.reason ?? ''
-      if (reason === '') this.#subscription.confirm(state.revision)
+      if (this.#fault !== null) this.#options.confirmer.cancel()
+      if (reason === '') this.#options.confirmer.confirm(state.revision)
       else if (reason !== reported) this.#subscription.reject(state.revision, reason)
       reported = reason
       if (isFirst && this.#refusal?.step === 'check' && this.#good !== null && !outdated.signal.aborted) {
@@ -261,7 +265,7 @@ export class Synchronizer {
     await good.findChange()
     let failure = this.#needsCheck ? await this.#runScript('check') : null
     this.#needsCheck = failure !== null
-    if (failure === null) failure = await this.#runScript('exec')
+    if (failure === null) failure = await this.#options.confirmer.reload(() => this.#runScript('exec'))
     this.#needsExec = failure !== null
     if (failure === null && exec !== undefined) this.#policy.noteExec(performance.now())
     if ((check ?? exec) !== undefined && !this.#scriptsKeepFiles) await good.accept()
@@ -292,26 +296,28 @@ export class Synchronizer {
     const script = this.#options[step]
     if (script === undefined) return null
     if (this.#isStopped) return await new Promise(() => {})
-    let output = ''
+    const tail = new OutputTail()
     const onOutput = (text: string): void => {
       stderr.write(text)
-      if (!this.#options.hidesOutput) output = (output + text).slice(-outputLengthMax)
+      tail.add(Buffer.from(text))
     }
     this.#isInScript = true
     const timeoutSeconds = this.#options.timeout
     const failure = await runScript(script, { timeoutSeconds, onOutput, onStop: () => this.#stop() })
     this.#isInScript = false
     if (failure === null) return null
+    const output = this.#options.quote?.(tail) ?? ''
     // The script itself can contain a secret, and every reader of the tenant sees the report.
-    return { step, reason: `--${step} failed (${failure})${output.trim() === '' ? '' : `: ${output.trim()}`}` }
+    return { step, reason: `--${step} failed (${failure})${output === '' ? '' : `: ${output}`}` }
   }
 
   /** Takes back unchecked files, and those of a trial. This object then starts no change and no script. */
   async #stop (): Promise<void> {
     this.#isStopped = true
+    this.#options.confirmer.stop()
     const undone = this.#change(() => this.#destination.undo())
     this.#writing = new Promise(() => {})
-    await Promise.allSettled([undone, this.#subscription.close()])
+    await Promise.allSettled([undone, this.#subscription.close('request')])
     if (!this.#hasTrial) return
     const last = new Synchronizer(this.#subscription, this.#destination, this.#options)
     last.#committed = this.#committed

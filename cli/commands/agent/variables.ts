@@ -6,6 +6,13 @@ import { isSealed } from '../../../model/sealed/format.ts'
 
 export type Variables = Map<string, string>
 
+export interface OpenedValues {
+  /** Sealed values are not opened. */
+  variables: Variables
+  /** The same variables with opened values. They stay the same if a value is only sealed again. */
+  opened: Variables
+}
+
 /** Variables with which a writer could run other code on the machine, or make the program trust other servers. */
 const dangerous = new RegExp(`^(${[
   'PATH|HOME|SHELL|IFS|PS4|SHELLOPTS|BASHOPTS|BASH_.*|ZDOTDIR|CDPATH|PAGER|EDITOR|VISUAL|BROWSER|XDG_CONFIG_.*',
@@ -57,6 +64,11 @@ export async function openVariables (variables: Variables, opener: Opener): Prom
   const sealed = all.filter(({ data }) => isSealed(data))
   const checkedNames = sealed.map(({ key }) => key)
   return new Map([...variables, ...variablesOf(await opener.openAll(sealed), checkedNames)])
+}
+
+/** Returns the values that were sealed. */
+export function secretsOf ({ variables, opened }: OpenedValues): string[] {
+  return [...opened].filter(([name, value]) => value !== variables.get(name)).map(([, value]) => value)
 }
 
 /** Returns a text that is equal for equal variables, in any order. */
