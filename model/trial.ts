@@ -42,6 +42,12 @@ export function currentPickOf (place: string): string {
   return place.slice(place.lastIndexOf(' ') + 1)
 }
 
+/** Returns the picks that have a trial at present. */
+export function picksOf (trial: Trial | undefined): Set<string> {
+  const places = Object.values(trial?.places ?? {}).flat()
+  return new Set(places.map(currentPickOf))
+}
+
 /** The id of the trial of a process lists one such part for each rollout, separated by commas. */
 export function trialPartOf (rollout: number, { revision }: Trial): string {
   return `${rollout}.${revision}`

@@ -97,16 +97,28 @@ export function decide (phase: Phase, look: Look): Action {
 const queuedReason =
   'after an unclear failure, the rollouts for these tenants run one after the other'
 
-function giveUp (phase: Phase, { record, facts, tracker }: Look): Action {
+function giveUp (phase: Phase, look: Look): Action {
+  const { record, tracker } = look
   const minutes = Math.round(tracker.stage.watch.waitedMs / 60_000)
   const lastEvent = record.events.at(-1)!
   const earlierPause = lastEvent.type === 'paused' ? lastEvent : undefined
   const pause = phase.name === 'blocked' ? phase.pause : earlierPause
-  const awaited = currentOf(record, facts) ?? firstLate(facts)
-  const cause = pause === undefined ? awaited && reasonOf(awaited.verdict, record) : pause.reason
-  const reason = `no progress for ${minutes} minutes: ${cause ?? 'no result'}`
+  const reason = `no progress for ${minutes} minutes: ${pause?.reason ?? awaitedOf(phase, look)}`
   const errorCode = pause?.errorCode
   return { type: 'abort', reason, ...errorCode && { errorCode } }
+}
+
+/** Says what a rollout waits for while it is not paused. */
+function awaitedOf ({ name }: Phase, { record, facts, tracker }: Look): string {
+  const late = firstLate(facts)
+  if (late !== undefined) return reasonOf(late.verdict, record)
+  const isWaveDue = name === 'widening' || name === 'advancing'
+  if (isWaveDue && tracker.waitsForBudget) return 'too many instances restart for other reasons'
+  const { health } = tracker
+  const current = currentOf(record, facts)
+  const awaitsHealth = name === 'confirming' || current?.verdict.result !== 'unknown'
+  if (health !== null && awaitsHealth) return `the health check ${health.stage.check} has no result`
+  return current === undefined ? 'no result' : reasonOf(current.verdict, record)
 }
 
 /** A setback is a failure that can have another cause. It gets a second attempt, but no third. */

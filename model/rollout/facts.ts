@@ -53,5 +53,10 @@ export interface Advance {
   /** Set if the step starts a stage. */
   event?: NewEvent
   /** Set if the step picks processes. */
-  wave?: Wave
+  wave?: PlannedWave
+}
+
+export interface PlannedWave extends Pick<Wave, 'isLong'> {
+  /** After the stages, it gives the trial to all processes that still lack it. */
+  reachesAll: boolean
 }

@@ -22,8 +22,15 @@ export interface Bake {
 export class Tracker implements Memory {
   /** Its wait is valid in all phases. Its baked time is valid while a stage is `baking`. */
   stage: Bake
-  /** Valid from the start of a wave until a stage is `baking`, or the trial is withdrawn. */
-  wave: Bake | null = null
+  /**
+   * Valid from the start of a wave until a stage is `baking`, or the trial is withdrawn. A long
+   * wave can outlast its stage.
+   */
+  wave: Bake & Pick<Wave, 'isLong'> | null = null
+  /** A wave has given the trial to all processes of its time. */
+  hasReachedAll = false
+  /** The last wave that was due has found no room in the budget. */
+  waitsForBudget = false
   lateSince: number | null = null
   /** The current stage of the rollout when `stage` was created. */
   #tracked: Stage | undefined
@@ -32,11 +39,13 @@ export class Tracker implements Memory {
     this.#tracked = currentStageOf(rollout)
     this.stage = bakeOfStage(rollout)
     // The record does not say for how long an earlier leader has watched the last wave.
-    if (rollout.trial !== undefined) this.startWave(rollout, { isFirst: true })
+    if (rollout.trial === undefined) return
+    const isFirst = rollout.trial.waves === 1 && this.#tracked?.state !== 'baking'
+    this.startWave(rollout, { isLong: isFirst || isAfterStages(rollout) })
   }
 
   get health (): HealthLog | null {
-    return (this.wave ?? this.stage).health
+    return this.wave?.health ?? this.stage.health
   }
 
   /** Call this at the start of each look. */
@@ -46,7 +55,10 @@ export class Tracker implements Memory {
       this.#tracked = stage
       this.stage = bakeOfStage(rollout)
     }
-    if (stage?.state === 'baking' || rollout.trial === undefined) this.wave = null
+    if (stage?.state === 'baking' && this.wave?.isLong === false) this.wave = null
+    if (rollout.trial !== undefined) return
+    this.wave = null
+    this.hasReachedAll = false
   }
 
   /** Call this after the step of another party, who may have paused and resumed the rollout. */
@@ -62,16 +74,14 @@ export class Tracker implements Memory {
   }
 
   /** @param rollout with the wave */
-  startWave (rollout: Rollout, wave: Pick<Wave, 'isFirst'>): void {
+  startWave (rollout: Rollout, { isLong }: Pick<Wave, 'isLong'>): void {
     const { stages } = rollout
-    const isAfterStages = stages.every(({ state }) => state === 'passed' || state === 'skipped')
-    const goal = isAfterStages ? 'rest' : currentStageOf(rollout)?.percent ?? 100
-    const watch = new Watch('stage', { bakeMs: 1000 * holdSecondsOf(stages, goal, wave) })
+    const watch = new Watch('stage', { bakeMs: 1000 * holdSecondsOf(stages, { isLong }) })
     watch.startBaking()
     // After the stages, a wave must also pass the last health check of a percentage.
     const checked = stages.findLast((stage) => isTrialStage(stage) && stage.check !== undefined)
-    const health = isAfterStages && checked !== undefined ? new HealthLog(checked) : null
-    this.wave = { watch, health }
+    const health = isAfterStages(rollout) && checked !== undefined ? new HealthLog(checked) : null
+    this.wave = { watch, health, isLong }
   }
 
   /**
@@ -99,6 +109,7 @@ export class Tracker implements Memory {
         return this.wave?.watch.countBaking(facts.lookedAt)
       case 'baking':
         this.#countHealthyWaiting(facts)
+        this.wave?.watch.countBaking(facts.lookedAt)
         return this.stage.watch.countBaking(facts.lookedAt)
     }
   }
@@ -125,6 +136,10 @@ export class Tracker implements Memory {
     const isReturning = judged.some(({ verdict }) => verdict.isReturning)
     this.stage.watch.countWaiting(lookedAt, { isReturning })
   }
+}
+
+function isAfterStages ({ stages }: Rollout): boolean {
+  return stages.every(({ state }) => state === 'passed' || state === 'skipped')
 }
 
 function bakeOfStage (rollout: Rollout): Bake {

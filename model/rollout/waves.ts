@@ -7,73 +7,110 @@ export interface Size {
   size: number
   /** The number of its processes that have the trial. */
   picked: number
+  /** No protection demands stages for its tenant. */
+  isCheap: boolean
 }
 
-/** The percentage of a stage, or the rest after all stages. */
-export type Goal = number | 'rest'
+/**
+ * The percentage of a stage, or the `rest` after all stages. After the rest, new processes can keep
+ * coming. The goal `newcomers` leaves up to a quarter of a program to the last write, so it ends.
+ */
+export type Goal = number | 'rest' | 'newcomers'
 
 export interface Wave {
   /** The number of further processes in each program, in the order of the programs. */
   counts: number[]
-  /** Programs get their first canary. */
-  isFirst: boolean
+  /** Its processes are canaries for other programs, or no stage follows in which they can fail. */
+  isLong: boolean
 }
+
+type Counts = Map<Size, number>
 
 const holdSecondsMax = 10
 
 /**
  * Returns the next wave, or null if the goal is reached. One process comes first, then one of each
- * program, and then at most a quarter of each program at a time. The last write is the last
- * quarter.
+ * program, and then at most a quarter of each program at a time. Cheap programs reach the goal
+ * before the others start.
  */
 export function nextWave (programs: readonly Size[], goal: Goal): Wave | null {
-  const counts = countsTowards(programs, goal)
-  if (isEmpty(counts)) return null
+  const running = programs.filter(({ size }) => size > 0)
+  const hasProtected = running.some(({ isCheap }) => !isCheap)
+  const cheap = hasProtected ? running.filter(({ isCheap }) => isCheap) : []
+  const others = hasProtected ? running.filter(({ isCheap }) => !isCheap) : running
+  // Each cheap program tries the values, even if it has only one process.
+  const ofCheap = new Map([...countsOfLarger(cheap, goal), ...countsOfSingles(cheap, 100)])
+  const counts = ofCheap.size > 0 ? ofCheap : countsOf(others, goal)
+  if (counts.size === 0) return null
 
-  const untried = programs.filter(({ picked }, at) => picked === 0 && counts[at]! > 0)
-  if (untried.length === 0) return { counts, isFirst: false }
+  const untried = [...counts.keys()].filter(isUntried)
+  if (untried.length === 0) {
+    return { counts: programs.map((program) => counts.get(program) ?? 0), isLong: false }
+  }
 
   // The very first canary is in the largest program, which can spare it best.
-  const hasStarted = programs.some(({ picked }) => picked > 0)
-  const chosen = new Set(hasStarted ? untried : [largestOf(untried)])
-  return { counts: programs.map((program) => chosen.has(program) ? 1 : 0), isFirst: true }
+  const isFirst = running.every(isUntried)
+  const chosen = new Set(isFirst ? [largestOf(untried)] : untried)
+  const completesCheap = ofCheap.size > 0 && chosen.size === cheap.filter(isUntried).length
+  const isLong = (isFirst && running.length > 1) || completesCheap || typeof goal !== 'number'
+  return { counts: programs.map((program) => chosen.has(program) ? 1 : 0), isLong }
 }
 
 /** Returns the time for which a wave must be healthy before the next one, or the last write. */
 export function holdSecondsOf (
-  stages: readonly StageRequest[], goal: Goal, { isFirst }: Pick<Wave, 'isFirst'>
+  stages: readonly StageRequest[], { isLong }: Pick<Wave, 'isLong'>
 ): number {
   const watchSeconds = watchSecondsOf(stages)
-  // No stage follows in which these canaries could fail.
-  if (goal === 'rest' && isFirst) return watchSeconds
-  return Math.min(holdSecondsMax, watchSeconds / 4)
+  return isLong ? watchSeconds : Math.min(holdSecondsMax, watchSeconds / 4)
 }
 
-/** Returns the number of processes that each program can add in one wave. */
-function countsTowards (programs: readonly Size[], goal: Goal): number[] {
-  const hasSingles = programs.some(({ size }) => size === 1)
-  const hasCanaries = programs.some(({ size }) => size > 1)
-  if (!hasSingles || !hasCanaries) return programs.map((program) => countOf(program, goal))
-
-  // A program with a single process has no canary, so it follows all processes of all others.
-  const othersGoal = goal === 'rest' ? 100 : goal
-  const counts = programs.map((program) => program.size === 1 ? 0 : countOf(program, othersGoal))
-  const areSinglesDue = goal === 'rest' && isEmpty(counts)
-  return areSinglesDue ? programs.map((program) => countOf(program, goal)) : counts
+/** Returns the number of processes of a program that may restart together. */
+export function quarterOf (size: number): number {
+  return Math.max(1, Math.floor(size / 4))
 }
 
-function countOf ({ size, picked }: Size, goal: Goal): number {
-  const quarter = Math.max(1, Math.floor(size / 4))
-  // 7 % of 100 is not 7 in binary fractions.
-  const share = goal === 'rest' ? size - quarter : Math.ceil(size * goal / 100 - 1e-9)
+/** A program with a single process has no canary, so it follows all processes of all others. */
+function countsOf (programs: Size[], goal: Goal): Counts {
+  const ofLarger = countsOfLarger(programs, goal)
+  if (ofLarger.size > 0) return ofLarger
+  if (typeof goal !== 'number') return countsOfSingles(programs, 100)
+  return programs.every(isSingle) ? countsOfSingles(programs, goal) : ofLarger
+}
+
+function countsOfLarger (programs: Size[], goal: Goal): Counts {
+  const larger = programs.filter((program) => !isSingle(program))
+  const counts = larger.map((program) => [program, countOf(program, goal)] as const)
+  return new Map(counts.filter(([, count]) => count > 0))
+}
+
+/** The programs with a single process count as one program. */
+function countsOfSingles (programs: Size[], percent: number): Counts {
+  const singles = programs.filter(isSingle)
+  const untried = singles.filter(isUntried)
+  const count = countOf({ size: singles.length, picked: singles.length - untried.length }, percent)
+  return new Map(untried.slice(0, count).map((program) => [program, 1]))
+}
+
+function countOf ({ size, picked }: Pick<Size, 'size' | 'picked'>, goal: Goal): number {
   // Each program that has a process tries the values.
-  const wanted = Math.min(size, Math.max(1, share))
+  const wanted = Math.min(size, Math.max(1, shareOf(size, goal)))
   const lacking = Math.max(0, wanted - picked)
-  return Math.min(quarter, lacking)
+  return Math.min(quarterOf(size), lacking)
 }
 
-function isEmpty (counts: number[]): boolean {
-  return counts.every((count) => count === 0)
+function shareOf (size: number, goal: Goal): number {
+  if (goal === 'rest') return size
+  if (goal === 'newcomers') return size - quarterOf(size)
+  // 7 % of 100 is not 7 in binary fractions.
+  return Math.ceil(size * goal / 100 - 1e-9)
+}
+
+function isSingle ({ size }: Size): boolean {
+  return size === 1
+}
+
+function isUntried ({ picked }: Size): boolean {
+  return picked === 0
 }
 
 /** Returns the first of the largest programs. */

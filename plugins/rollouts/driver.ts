@@ -1,6 +1,7 @@
 import { isRolling, isWatched, type ProposalRecord } from '../../model/proposal-record.ts'
 import { currentStageOf } from '../../model/rollout-record.ts'
 import { Rounds } from '../proposals/rounds.ts'
+import { Budget } from './budget.ts'
 import type { RolloutContext } from './context.ts'
 import { LastWriteRun } from './last-write.ts'
 import { RolloutRun } from './run.ts'
@@ -8,6 +9,7 @@ import { RolloutRun } from './run.ts'
 /** The state of the leader in one term. */
 interface Term {
   term: number
+  budget: Budget
   rounds: Rounds
   /** For rollouts that repeat a write. It can wait for a hook, which must not delay the others. */
   retries: Rounds
@@ -75,6 +77,7 @@ export class RolloutDriver {
   #startTerm (term: number): Term {
     return {
       term,
+      budget: new Budget(this.#context),
       rounds: new Rounds(this.#context),
       retries: new Rounds(this.#context),
       admissions: new Rounds(this.#context),
@@ -96,10 +99,10 @@ export class RolloutDriver {
 
   /** Returns undefined if the rollout has ended. */
   #runOf (state: Term, record: ProposalRecord): RolloutRun | LastWriteRun | undefined {
-    const { term, runs, lastWrites } = state
+    const { term, budget, runs, lastWrites } = state
     const { id } = record
     if (isRolling(record)) {
-      if (!runs.has(id)) runs.set(id, new RolloutRun(this.#context, term, record))
+      if (!runs.has(id)) runs.set(id, new RolloutRun(this.#context, term, budget, record))
       return runs.get(id)
     }
     if (!isWatched(record)) return undefined

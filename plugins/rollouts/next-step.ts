@@ -16,7 +16,8 @@ export type NextStep =
   | { type: 'pause', pause: Pause }
   /** A stage or a wave. Only a stage with rings has overrides. */
   | { type: 'start', advance: Advance, overrides?: Overrides | undefined }
-  | { type: 'last-write' }
+  /** `reason` says why some processes have not had the trial. */
+  | { type: 'last-write', reason?: string }
 
 export interface NextStepInput {
   database: Database
@@ -24,6 +25,8 @@ export interface NextStepInput {
   content: ProposalContent
   /** They have no trial before cluster version 4. */
   audiences: Audiences
+  /** See `Tracker`. */
+  hasReachedAll: boolean
 }
 
 /** @throws Problem ROLLOUT_CONFLICT */
@@ -46,8 +49,11 @@ export async function planNextStep (input: NextStepInput): Promise<NextStep> {
     const reason = 'no ring has a consumer that would get the values, so nothing can be tested'
     return { type: 'pause', pause: pauseFor('no-consumers', reason) }
   }
-  const advance = trial?.waveOfRest({ ...rollout, stages: skipPending(stages) })
-  return advance ? { type: 'start', advance } : { type: 'last-write' }
+  const next = trial?.widenRest(input.hasReachedAll ? 'newcomers' : 'rest')
+  if (next?.type === 'limit') return { type: 'last-write', reason: next.reason }
+  if (next?.type !== 'wave') return { type: 'last-write' }
+  const widened = { ...rollout, stages: skipPending(stages), trial: next.trial }
+  return { type: 'start', advance: { rollout: widened, wave: next.wave } }
 }
 
 /** Returns null if the stage has no consumer, and is skipped. */

@@ -17,12 +17,16 @@ import {
 } from '../proposals/step-writes.ts'
 import type { TrialView } from '../trials/trial-view.ts'
 import { Audiences } from './audiences/audiences.ts'
+import type { Budget } from './budget.ts'
 import type { RolloutContext } from './context.ts'
 import { freezeOf } from './frozen.ts'
 import { planNextStep } from './next-step.ts'
 import { waitsForOther } from './overlap.ts'
 import { checkStageHealth } from './stage-health.ts'
 import { isRefusal, phaseAfterRefusal } from './write-errors.ts'
+
+/** The interval between two looks while a wave waits for the budget. */
+const budgetLookMs = 500
 
 /** The state of one look. */
 interface Observation {
@@ -38,6 +42,7 @@ interface Observation {
 export class RolloutRun {
   readonly #context: RolloutContext
   readonly #term: number
+  readonly #budget: Budget
   readonly #tracker: Tracker
   /** As of the start of the last look, or of the last own step. */
   #record: ProposalRecord
@@ -47,8 +52,9 @@ export class RolloutRun {
   /** See `nextLook`. */
   readonly #waiters: Array<() => void> = []
 
-  constructor (context: RolloutContext, term: number, record: ProposalRecord) {
+  constructor (context: RolloutContext, term: number, budget: Budget, record: ProposalRecord) {
     this.#context = context
+    this.#budget = budget
     this.#term = term
     this.#record = record
     this.#tracker = new Tracker(record.rollout!)
@@ -148,7 +154,7 @@ export class RolloutRun {
       case 'abort':
         return await this.#send(abortWrite(record, action.reason, action.errorCode))
       case 'start-wave':
-        return await this.#start(action.advance, (transition) => stepWrite(record, transition))
+        return await this.#startWave(action.advance, observation.view!)
       case 'advance':
         return await this.#advance(observation)
       default:
@@ -164,16 +170,18 @@ export class RolloutRun {
     const view = observation.view ?? (hasTrials ? await viewTrial(record) : null)
     const audiences = new Audiences(this.#context, record, view)
     try {
-      const next = await planNextStep({ database, record, content, audiences })
+      const { hasReachedAll } = this.#tracker
+      const next = await planNextStep({ database, record, content, audiences, hasReachedAll })
       switch (next.type) {
         case 'pause':
           return await this.#act({ name: 'blocked', pause: next.pause }, observation)
         case 'start':
+          if (next.advance.wave !== undefined) return await this.#startWave(next.advance, view!)
           return await this.#start(next.advance, (transition) => next.overrides === undefined
             ? stepWrite(record, transition)
             : stageWrite(record, content, next.overrides, transition))
         case 'last-write':
-          return await this.#makeLastWrite(content)
+          return await this.#makeLastWrite(content, next.reason)
       }
     } catch (error) {
       if (!isRefusal(error)) throw error
@@ -187,22 +195,36 @@ export class RolloutRun {
     }
   }
 
+  /** Starts as much of a wave as the budget allows. */
+  async #startWave (advance: Advance, view: TrialView): Promise<void> {
+    const tracker = this.#tracker
+    const record = this.#record
+    const wanted = advance.rollout.trial!
+    const trial = this.#budget.fitWave(record, view, wanted)
+    tracker.waitsForBudget = trial === null
+    if (trial === null) return this.#lookAgainIn(budgetLookMs)
+    const rollout = { ...advance.rollout, trial }
+    // This comes first, because the outcome of the write can stay unknown.
+    tracker.startWave(rollout, advance.wave!)
+    await this.#start({ ...advance, rollout }, (transition) => stepWrite(record, transition))
+    if (advance.wave!.reachesAll && trial === wanted) tracker.hasReachedAll = true
+  }
+
   /** Starts a stage or a wave. */
   async #start (advance: Advance, writeOf: (transition: Transition) => WriteDraft): Promise<void> {
     const tracker = this.#tracker
-    // This comes first, because the outcome of the write can stay unknown.
-    if (advance.wave !== undefined) tracker.startWave(advance.rollout, advance.wave)
     await this.#send(writeOf({ ...transitionOfAdvance(advance, this.#record), term: this.#term }))
     tracker.stage.watch.restartWaiting()
     tracker.lateSince = null
     this.#lookAgainIn(0)
   }
 
-  async #makeLastWrite (content: ProposalContent): Promise<void> {
+  async #makeLastWrite (content: ProposalContent, reason: string | undefined): Promise<void> {
     const { database } = this.#context
+    const event = { type: 'finished', ...reason !== undefined && { reason } } as const
     const rollout = finishedRollout(database, this.#record.rollout!)
     const write = finalWrite(this.#record, content, {
-      state: 'applied', event: { type: 'finished' }, rollout, term: this.#term,
+      state: 'applied', event, rollout, term: this.#term,
     })
     // An emergency write can have hidden the values from the picked processes.
     await assertNoLateValue(database, write.then)

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { jsonWith, timestampText } from '../../model/json/raw-json.ts'
-import { currentPickOf, trialLimits, trialPartOf, type Trial } from '../../model/trial.ts'
+import { picksOf, trialLimits, trialPartOf, type Trial } from '../../model/trial.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { readDifferences, type Difference } from '../../storage/plan/pending-write.ts'
 import type { StreamTrial } from '../feed/stream.ts'
@@ -216,12 +216,6 @@ export class TrialDelivery {
     this.#shared.clear()
     this.#sharedBytes = 0
   }
-}
-
-/** Returns the picks that have a trial at present. */
-function picksOf (trial: Trial | undefined): Set<string> {
-  const places = Object.values(trial?.places ?? {}).flat()
-  return new Set(places.map(currentPickOf))
 }
 
 /** Returns a header, and one line for each difference in the format of a change. */

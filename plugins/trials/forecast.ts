@@ -10,6 +10,7 @@ import {
 } from '../../model/trial.ts'
 import type { Member } from '../consumers/members.ts'
 import type { Crew } from './crews.ts'
+import { cheapCrewsOf, crewsOfStage } from './stage-scope.ts'
 import type { TrialView } from './trial-view.ts'
 import { holdSecondsOf, nextWave, type Goal, type Size } from '../../model/rollout/waves.ts'
 
@@ -74,7 +75,7 @@ export async function forecastFor (
   const { access, database, trials } = request.server
   if (database.clusterVersion < 4) return undefined
   const view = await trials.preview(request.owner, content)
-  const forecast = forecastOf(view, stages)
+  const forecast = forecastOf(view, stages, cheapCrewsOf(database, view))
   // A tenant may have been renamed during the wait for the other nodes.
   const isVisible = ({ tenant }: ProgramNames): boolean => access.of(request).can('read', tenant)
   const programs = forecast.programs.filter(isVisible)
@@ -90,21 +91,25 @@ export async function forecastFor (
 }
 
 /** Plays the waves with the present processes. */
-export function forecastOf (view: TrialView, stages: readonly Stage[]): Forecast {
-  const rows = view.crews.map((crew) => rowOf(crew, stages))
+function forecastOf (
+  view: TrialView, stages: readonly Stage[], cheap: ReadonlySet<Crew>
+): Forecast {
+  const rows = view.crews.map((crew) => rowOf(crew, stages, cheap.has(crew)))
   // The watch after the last write.
   let seconds = watchSecondsOf(stages) + reportSeconds
 
-  function playWaves (goal: Goal, reached: Row[]): void {
+  /** @param stageSeconds the time of the stage that follows the waves */
+  function playWaves (goal: Goal, reached: Row[], stageSeconds = 0): void {
     const open = reached.filter((row) => !isDoneByRing(row))
-    let holdSeconds = 0
+    let overlapSeconds = 0
     for (let wave = nextWave(open, goal); wave !== null; wave = nextWave(open, goal)) {
       for (const [at, row] of open.entries()) row.picked += wave.counts[at]!
-      holdSeconds = holdSecondsOf(stages, goal, wave)
+      const holdSeconds = holdSecondsOf(stages, wave)
       seconds += holdSeconds
+      overlapSeconds = wave.isLong ? Math.min(holdSeconds, stageSeconds) : holdSeconds
     }
-    // The stage follows its last wave at once.
-    if (goal !== 'rest') seconds -= holdSeconds
+    // The stage follows its last wave at once. Only a long wave can outlast it.
+    if (goal !== 'rest') seconds -= overlapSeconds
   }
 
   /** Returns true if the stage has a consumer. Otherwise, it takes no time. */
@@ -113,8 +118,9 @@ export function forecastOf (view: TrialView, stages: readonly Stage[]): Forecast
     for (const row of inRing) row.picked = row.size
     if (stage.percent === undefined) return inRing.length > 0
 
-    const reached = rows.filter(({ crew }) => view.isOf(stage, stages, crew.sample.tenantId))
-    playWaves(stage.percent, reached)
+    const included = crewsOfStage(view, stage, stages, cheap)
+    const reached = rows.filter(({ crew }) => included.has(crew))
+    playWaves(stage.percent, reached, stage.seconds + reportSeconds)
     return reached.some(({ picked }) => picked > 0)
   }
 
@@ -155,13 +161,13 @@ export function byName (a: ProgramNames, b: ProgramNames): number {
   return a.name < b.name ? -1 : 1
 }
 
-function rowOf (crew: Crew, stages: readonly Stage[]): Row {
+function rowOf (crew: Crew, stages: readonly Stage[], isCheap: boolean): Row {
   const containsCrew = ({ name }: { name: string }): boolean => isWithin(crew.sample.tenant, name)
   const ringStage = stages.find(({ rings }) => rings.some(containsCrew))
   let size = crew.free.length
   // The overrides of a ring also reach the processes that cannot get a trial.
   if (ringStage !== undefined) size += crew.untried.length
-  return { crew, ringStage, size, picked: 0, pickedByStage: [] }
+  return { crew, ringStage, size, picked: 0, isCheap, pickedByStage: [] }
 }
 
 function isDoneByRing ({ ringStage, picked, size }: Row): boolean {

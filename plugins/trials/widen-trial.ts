@@ -1,36 +1,57 @@
-import { nextWave, type Goal, type Size, type Wave } from '../../model/rollout/waves.ts'
+import { numberText } from '../../lib/amounts.ts'
+import { nextWave, type Goal, type Size } from '../../model/rollout/waves.ts'
+import type { PlannedWave } from '../../model/rollout/facts.ts'
 import { trialLimits, type Trial } from '../../model/trial.ts'
+import type { Crew } from './crews.ts'
 import { isAbandoned } from './succession.ts'
 import type { TrialView } from './trial-view.ts'
 
-/**
- * Returns the trial with the next wave, or null if the goal or a limit of trials is reached.
- *
- * @param includes selects the programs by the id of their tenant
- */
-export function widenTrial (
-  view: TrialView, goal: Goal, includes = (_tenant: number) => true
-): Wave & { trial: Trial } | null {
-  const { waves = 0, places: storedPlaces = {} } = view.trial ?? {}
-  let room = trialLimits.places - Object.values(storedPlaces).flat().length
-  if (room <= 0 || waves >= trialLimits.waves) return null
+export type Widening =
+  | { type: 'reached' }
+  /** The goal is not reached, but the trial cannot grow. */
+  | { type: 'limit', reason: string }
+  | { type: 'wave', wave: PlannedWave, trial: Trial }
 
+export interface WideningScope {
+  cheap: ReadonlySet<Crew>
+  /** The default is all crews. */
+  included?: ReadonlySet<Crew>
+}
+
+/** Plans the next wave towards a goal. `Budget` can still make it smaller. */
+export function widenTrial (view: TrialView, goal: Goal, scope: WideningScope): Widening {
   // A wave drops the abandoned places, so they do not count towards the goal.
   const crews = view.crews.map((crew) => {
     const places = crew.places.filter((place) => !isAbandoned(place, view.now))
     return { ...crew, places }
   })
-  const sizes = crews.map(({ sample, places, free }): Size => {
-    if (!includes(sample.tenantId)) return { size: 0, picked: 0 }
-    return { size: places.length + free.length, picked: places.length }
+  const sizesNow = (): Size[] => crews.map(({ places }, at) => {
+    const crew = view.crews[at]!
+    const isCheap = scope.cheap.has(crew)
+    if (scope.included?.has(crew) === false) return { size: 0, picked: 0, isCheap }
+    return { size: places.length + crews[at]!.free.length, picked: places.length, isCheap }
   })
-  const wave = nextWave(sizes, goal)
-  if (wave === null) return null
+  const wave = nextWave(sizesNow(), goal)
+  if (wave === null) return { type: 'reached' }
 
-  for (const [at, { places, free }] of crews.entries()) {
-    const added = free.slice(0, Math.min(room, wave.counts[at]!))
-    for (const unit of added) places.push({ picks: [unit.pick], unit })
+  const { waves = 0, places: storedPlaces = {} } = view.trial ?? {}
+  let room = trialLimits.places - Object.values(storedPlaces).flat().length
+  if (room <= 0) return limitOf(`${numberText(trialLimits.places)} instances`)
+  if (waves >= trialLimits.waves) return limitOf(`${trialLimits.waves} waves`)
+
+  for (const [at, crew] of crews.entries()) {
+    const added = crew.free.slice(0, Math.min(room, wave.counts[at]!))
+    for (const unit of added) crew.places.push({ picks: [unit.pick], unit })
+    crew.free = crew.free.slice(added.length)
     room -= added.length
   }
-  return { ...wave, trial: { ...view.trialWith(crews), waves: waves + 1 } }
+  const reachesAll = goal === 'rest' && nextWave(sizesNow(), goal) === null
+  const trial = { ...view.trialWith(crews), waves: waves + 1 }
+  return { type: 'wave', wave: { isLong: wave.isLong, reachesAll }, trial }
+}
+
+function limitOf (limit: string): Widening {
+  const reason = `the trial has reached its limit of ${limit}, ` +
+    'so the other instances get the values together, with the last write'
+  return { type: 'limit', reason }
 }

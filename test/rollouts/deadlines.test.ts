@@ -1,6 +1,7 @@
 import t from 'tap'
 import { stageWaitMs } from '../../model/verdict/watch.ts'
 import { leaderContextOf } from '../../plugins/proposals/background.ts'
+import { Budget } from '../../plugins/rollouts/budget.ts'
 import type { RolloutContext } from '../../plugins/rollouts/context.ts'
 import { RolloutRun } from '../../plugins/rollouts/run.ts'
 import { stepWrite } from '../../plugins/proposals/step-writes.ts'
@@ -60,12 +61,13 @@ for (const [name, [reach, cause]] of Object.entries(waits)) {
 t.test('aborts a rollout that a person has paused a week ago', async (t) => {
   const service = await Service.baking(node)
   await service.post(`/rollouts/${service.id}/pause`)
+  const budget = new Budget(leaderContextOf(node.app))
   const lookAfter = (days: number) => waitFor(() => new RolloutRun({
     ...leaderContextOf(node.app),
     judge: node.app.consumers.judge,
     authorRefusal: () => null,
     time: () => Date.now() + days * 86_400_000,
-  } as unknown as RolloutContext, 0, service.record).look(service.record).then(() => true, () => false), 'a look')
+  } as unknown as RolloutContext, 0, budget, service.record).look(service.record).then(() => true, () => false), 'a look')
   await lookAfter(6)
   t.equal(service.record.state, 'paused')
   await lookAfter(7)

@@ -18,7 +18,7 @@ export class Audiences {
 
   constructor (context: RolloutContext, record: ProposalRecord, view: TrialView | null) {
     this.rings = new RingAudience(context, record)
-    this.trial = view && new TrialAudience(view, record)
+    this.trial = view && new TrialAudience(context.database, view, record)
     this.#record = record
   }
 

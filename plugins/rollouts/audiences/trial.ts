@@ -7,9 +7,11 @@ import {
 import type { Advance, Judged, Setback } from '../../../model/rollout/facts.ts'
 import { pauseFor, pauseForGaps, type Pause } from '../../../model/rollout/reasons.ts'
 import type { Timing } from '../../../model/verdict/watch.ts'
+import type { Database } from '../../../storage/database/database.ts'
 import type { Crew } from '../../trials/crews.ts'
+import { cheapCrewsOf, crewsOfStage } from '../../trials/stage-scope.ts'
 import type { TrialView } from '../../trials/trial-view.ts'
-import { widenTrial } from '../../trials/widen-trial.ts'
+import { widenTrial, type Widening } from '../../trials/widen-trial.ts'
 import { isUnderWay } from '../overlap.ts'
 import { healthTargetOf, type Audience, type StageStart } from './audience.ts'
 
@@ -18,8 +20,10 @@ export class TrialAudience implements Audience {
   readonly #view: TrialView
   readonly #record: ProposalRecord
   readonly #rollout: Rollout
+  readonly #cheap: ReadonlySet<Crew>
 
-  constructor (view: TrialView, record: ProposalRecord) {
+  constructor (database: Database, view: TrialView, record: ProposalRecord) {
+    this.#cheap = cheapCrewsOf(database, view)
     this.#view = view
     this.#record = record
     this.#rollout = record.rollout!
@@ -62,14 +66,9 @@ export class TrialAudience implements Audience {
     return [...byTenant].map(([tenant, instances]) => healthTargetOf(stage, tenant, instances))
   }
 
-  /**
-   * Returns the next wave of the processes that no stage has reached, or null for the last write.
-   *
-   * @param rollout without pending stages
-   */
-  waveOfRest (rollout: Rollout): Advance | null {
-    const wave = widenTrial(this.#view, 'rest')
-    return wave && { rollout: { ...rollout, trial: wave.trial }, wave }
+  /** Plans the next wave of the processes that no stage has reached. */
+  widenRest (goal: 'rest' | 'newcomers'): Widening {
+    return widenTrial(this.#view, goal, { cheap: this.#cheap })
   }
 
   /** Returns a reason why no stage, no wave and no last write may start now. */
@@ -112,8 +111,12 @@ export class TrialAudience implements Audience {
   }
 
   #nextWave (rollout: Rollout, stage: Stage): Advance | null {
-    const wave = widenTrial(this.#view, stage.percent!, (tenant) => this.#isFor(stage, tenant))
-    return wave && { rollout: { ...rollout, trial: wave.trial }, wave }
+    const cheap = this.#cheap
+    const included = crewsOfStage(this.#view, stage, this.#rollout.stages, cheap)
+    const next = widenTrial(this.#view, stage.percent!, { cheap, included })
+    // A limit also stops the waves of the rest, and the event of the last write names it.
+    if (next.type !== 'wave') return null
+    return { rollout: { ...rollout, trial: next.trial }, wave: next.wave }
   }
 
   #hasPlaces (stage: Stage): boolean {
