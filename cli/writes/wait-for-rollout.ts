@@ -69,7 +69,8 @@ export async function waitForRollout (wait: RolloutWait): Promise<RolloutDetails
       const { state, isWatched } = result
       hasResponse = true
       progress.show(result)
-      if (state === 'applied' && (!isWatched || isLate)) return reportWatch(result)
+      if (state === 'applied' && !isWatched) return reportWatch(result)
+      if (isWatched && isLate) throw stillWatched(result)
       if (!waitingStates.includes(state)) throw notApplied(result)
       if (isLate) throw unknownResult(id, `it is still ${state} after ${durationText(seconds)}.`)
     }
@@ -99,15 +100,12 @@ function isPermanent (error: Error): boolean {
 
 /** @throws ExplainedError if the last write is bad, and the cluster could not undo it */
 function reportWatch (rollout: RolloutDetails): RolloutDetails {
-  const { id, revision, isWatched, verdict } = rollout
+  const { id, revision, verdict } = rollout
   const summary = escapeLine(verdict?.summary ?? '')
   if (verdict?.result === 'bad') {
     const fact = `the last write of rollout ${id} is bad, and remains as revision ${revision}`
     const message = `${fact}: ${summary}\n${undoHint(revision!)}`
     throw new ExplainedError(message, rolloutExitCodes.notApplied)
-  }
-  if (isWatched) {
-    printWarning('the cluster still watches the last write, and undoes it if it is bad.')
   }
   if (verdict?.result === 'unknown') {
     printWarning(`the last write is applied, but not confirmed: ${summary}.`)
@@ -119,6 +117,13 @@ function notApplied ({ id, state, reason }: RolloutDetails): ExplainedError {
   const result = state === 'outdated' || state === 'expired' ? `is ${state}` : `was ${state}`
   const cause = reason === undefined ? '.' : `: ${escapeLine(reason)}`
   return new NotAppliedError(`rollout ${id} ${result}${cause}`, rolloutExitCodes.notApplied)
+}
+
+function stillWatched ({ id, revision }: RolloutDetails): ExplainedError {
+  const message = `the result of rollout ${id} is unknown: ` +
+    `the cluster still watches the last write, which is revision ${revision}.\n` +
+    `It can still be undone. To keep waiting, run: changewell rollouts wait ${id}`
+  return new ExplainedError(message, rolloutExitCodes.unknown)
 }
 
 function unknownResult (id: number, cause: string): ExplainedError {
@@ -192,7 +197,8 @@ class Progress {
 }
 
 function causeOfSkip ({ percent }: Stage, rollout: RolloutDetails): string {
-  if (rollout.state === 'applied' && isCutShort(rollout)) return 'a person has finished the rollout'
+  const hasLastWrite = rollout.revision !== undefined
+  if (hasLastWrite && isCutShort(rollout)) return 'a person has finished the rollout'
   return percent === undefined
     ? 'no consumer there would get the values'
     : 'no running program could try the values'

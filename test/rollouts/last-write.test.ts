@@ -44,7 +44,7 @@ t.test('reports a good last write in one sentence', async (t) => {
 
 t.test('succeeds with a warning if --timeout ends during the watch', async (t) => {
   const { wait } = await finished()
-  matches(t, await run(t, [...wait, '--timeout', '1s']), { code: 0, stderr: containing('still watches the last write') })
+  matches(t, await run(t, [...wait, '--timeout', '1s']), { code: 5, stderr: containing('still watches the last write') })
 })
 
 t.test('does not undo a later write to the same key', async (t) => {
