@@ -168,7 +168,10 @@ function pauseOnce (pause: Pause, look: Look): Action {
   return { type: unstoredTimesOf(look).waitedMs > timesStoreMs ? 'store-times' : 'wait' }
 }
 
-function waitForReports ({ facts, tracker: { lateSince } }: Look): Action {
+function waitForReports ({ record, facts, tracker: { lateSince, stage } }: Look): Action {
+  // A stored wait tells the API that the time of the stage stands still.
+  const hasStopped = stage.watch.phase === 'baking' && stage.watch.waitedMs > 0
+  if (hasStopped && record.rollout!.waitedMs === undefined) return { type: 'store-times' }
   // Only the health check is missing, and its result causes a look.
   if (lateSince === null) return { type: 'wait' }
   // Most consumers confirm at once, so the first intervals are short.
@@ -188,7 +191,8 @@ function passOrBake (verdict: Verdict, look: Look): Action {
   const lookAgainMs = nextLookMsOf(stage)
   if (isOver(stage) && verdict.result === 'good') return { type: 'pass-stage', lookAgainMs }
   const { bakedMs, waitedMs } = unstoredTimesOf(look)
-  const mustStore = Math.max(bakedMs, waitedMs) > timesStoreMs
+  const hasContinued = waitedMs < 0
+  const mustStore = hasContinued || Math.max(bakedMs, waitedMs) > timesStoreMs
   return { type: mustStore ? 'store-times' : 'wait', lookAgainMs }
 }
 

@@ -8,6 +8,9 @@ import { HealthLog } from './health-log.ts'
 import { lateSinceOf, type Memory, type Phase } from './phases.ts'
 import { holdSecondsOf, type Wave } from './waves.ts'
 
+/** A stage that bakes for a shorter time between two interruptions makes no progress. */
+const progressMs = 30_000
+
 /** The time and the health of a stage or a wave. */
 export interface Bake {
   watch: Watch
@@ -34,6 +37,7 @@ export class Tracker implements Memory {
   lateSince: number | null = null
   /** The current stage of the rollout when `stage` was created. */
   #tracked: Stage | undefined
+  #bakedInRowMs = 0
 
   constructor (rollout: Rollout) {
     this.#tracked = currentStageOf(rollout)
@@ -64,6 +68,7 @@ export class Tracker implements Memory {
   /** Call this after the step of another party, who may have paused and resumed the rollout. */
   reload ({ waitedMs }: Rollout): void {
     this.#interruptBaking()
+    this.lateSince = null
     this.stage.watch.restartWaiting(waitedMs)
   }
 
@@ -95,6 +100,7 @@ export class Tracker implements Memory {
       case 'held':
       case 'frozen':
       case 'queued':
+        this.lateSince = null
         return this.interrupt()
       case 'blocked':
       case 'confirming':
@@ -102,15 +108,14 @@ export class Tracker implements Memory {
         return this.#countWaiting(facts)
       case 'resuming':
       case 'confirmed':
-        return this.#countHealthyWaiting(facts)
+        return this.#countWaiting(facts)
       case 'widening':
       case 'advancing':
-        this.#countHealthyWaiting(facts)
+        this.#countWaiting(facts)
         return this.wave?.watch.countBaking(facts.lookedAt)
       case 'baking':
-        this.#countHealthyWaiting(facts)
         this.wave?.watch.countBaking(facts.lookedAt)
-        return this.stage.watch.countBaking(facts.lookedAt)
+        return this.#countBaking(facts)
     }
   }
 
@@ -121,15 +126,20 @@ export class Tracker implements Memory {
   }
 
   #interruptBaking (): void {
+    this.#bakedInRowMs = 0
     this.stage.watch.interruptBaking()
     this.wave?.watch.interruptBaking()
   }
 
-  /** Baking time is progress, so only the time before and after it is a wait. */
-  #countHealthyWaiting (facts: LookFacts): void {
+  /** The wait stands still while a stage bakes, and restarts when this counts as progress. */
+  #countBaking (facts: LookFacts): void {
     const { watch } = this.stage
-    if (watch.phase === 'baking' && watch.leftMs > 0) watch.restartWaiting()
-    else this.#countWaiting(facts)
+    const { leftMs } = watch
+    watch.countBaking(facts.lookedAt)
+    if (watch.leftMs === leftMs) return this.#countWaiting(facts)
+    this.#bakedInRowMs += leftMs - watch.leftMs
+    if (this.#bakedInRowMs >= progressMs || watch.leftMs === 0) watch.restartWaiting()
+    else watch.interruptWaiting()
   }
 
   #countWaiting ({ lookedAt, judged }: LookFacts): void {

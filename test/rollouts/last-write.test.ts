@@ -42,7 +42,7 @@ t.test('reports a good last write in one sentence', async (t) => {
   matches(t, (await node.get(`/rollouts/${service.id}`)).body, { state: 'applied', verdict: { result: 'good' } })
 })
 
-t.test('succeeds with a warning if --timeout ends during the watch', async (t) => {
+t.test('exits with 5 if --timeout ends during the watch', async (t) => {
   const { wait } = await finished()
   matches(t, await run(t, [...wait, '--timeout', '1s']), { code: 5, stderr: containing('still watches the last write') })
 })

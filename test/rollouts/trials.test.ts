@@ -10,8 +10,8 @@ const node = await startNode(t)
 const quick = [{ ring: '5%', seconds: 0 }]
 
 /** Returns the changes of a trial without their revision and time. */
-function shown (instance: Instance) {
-  return instance.trial!.changes.map(({ revision, timestamp, tenant, ...change }) => change)
+function shown (instance: Instance, trial = instance.trial!) {
+  return trial.changes.map(({ revision, timestamp, tenant, ...change }) => change)
 }
 
 t.test('picks one process, then the percentage, then the rest by quarters', async (t) => {
@@ -22,7 +22,7 @@ t.test('picks one process, then the percentage, then the rest by quarters', asyn
   await waitFor(() => fleet.trying.length === 0, 'the end of the trial')
   const starts = fleet.exposed.map(({ trials }) => trials[0]!.revision)
   const waves = [...new Set(starts)].sort((a, b) => a - b)
-  t.strictSame(waves.map((start) => starts.filter((each) => each === start).length), [1, 1, 5, 3, 5])
+  t.strictSame(waves.map((start) => starts.filter((each) => each === start).length), [1, 1, 5, 3, 5, 5])
   t.ok(fleet.exposed.every(({ trials }) => trials.length === 2 && trials[1]!.revision >= revision), 'the last write ends each trial')
   t.equal(fleet.record(id).rollout!.trial, undefined)
 })
@@ -78,15 +78,15 @@ t.test('sends only differences of the values that a process can read', async (t)
     { type: 'delete', tenant, collection: 'env', key: 'GONE' },
     { type: 'delete', tenant: `${tenant}/web`, collection: 'env', key: 'BACK' },
     { type: 'collection-update', tenant, collection: 'later', shared: true },
-  ])
-  await waitFor(() => fleet.trying.length === 2, 'two trials')
+  ], quick)
+  await waitFor(() => fleet.exposed.length === 2, 'two trials')
   const gone = { type: 'delete', collection: 'env', key: 'GONE' }
   const later = { type: 'put', collection: 'later', key: 'KEY', from: tenant, data: 1 }
-  t.strictSame(shown(web), [
+  t.strictSame(shown(web, web.trials[0]), [
     { type: 'put', collection: 'env', key: 'BACK', from: tenant, data: 'default' },
     { type: 'put', collection: 'env', key: 'MODE', from: tenant, data: 'new' }, gone, later,
   ])
-  t.strictSame(shown(own), [gone, later])
+  t.strictSame(shown(own, own.trials[0]), [gone, later])
   t.strictSame(plain.trials, [])
 })
 
@@ -255,7 +255,7 @@ t.test('uses a ring with the name of a percentage, and the rings of all tenants 
   await fleet.event(id, 'finished')
   const [stage] = (await node.get(`/rollouts/${id}`)).body.stages
   t.strictSame([stage.tenants, stage.percent, stage.state], [[rings[0]], undefined, 'passed'])
-  t.strictSame([canary, ...others].map(({ trials }) => trials.length > 0), [false, true, false], 'the rest follows in waves')
+  t.strictSame([canary, ...others].map(({ trials }) => trials.length > 0), [false, true, true], 'the rest follows in waves')
 })
 
 t.test('pauses if a changed tenant has no consumer in its ring, and accepts no trial', async (t) => {

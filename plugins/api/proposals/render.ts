@@ -24,7 +24,8 @@ export function renderProposal (request: FastifyRequest, record: ProposalRecord)
   const [approval, write, last] = [approvalOf(record), writeOf(record), events.at(-1)!]
   const permitted = new Permitted(access.of(request), database.access, record)
   // The leader stores the time of a stage only at intervals.
-  const unstoredMs = state === 'running' ? Math.min(Math.max(0, raft.clock.now - record.updatedAt), 2 * timesStoreMs) : 0
+  const isBaking = state === 'running' && record.rollout?.waitedMs === undefined
+  const unstoredMs = isBaking ? Math.min(Math.max(0, raft.clock.now - record.updatedAt), 2 * timesStoreMs) : 0
   return withoutUndefined({
     id,
     needsApproval,

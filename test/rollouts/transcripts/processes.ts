@@ -14,6 +14,7 @@ export interface ScriptedProcess {
   /** Its reaction to the values of each rollout. */
   values: Process['values']
   wasUnwell: boolean
+  probe?: Process['probe']
   acceptsTrials: boolean
   trial?: string | undefined
   trialAt?: number
@@ -120,10 +121,10 @@ export class Processes {
   }
 
   #describe (process: ScriptedProcess): Omit<Process, 'values' | 'revision'> {
-    const { tenant, instance, startedAt, end, wasUnwell } = process
+    const { tenant, instance, startedAt, end, wasUnwell, probe } = process
     const program = `${this.#database.catalog.tenantByName(tenant)!.id} web`
     const reportedAt = end?.at ?? this.#now()
-    return { tenant, name: 'web', instance, program, startedAt, reportedAt, end, wasUnwell }
+    return { tenant, name: 'web', instance, program, startedAt, reportedAt, end, wasUnwell, probe }
   }
 
   #within ({ includes = () => true }: Scope): ScriptedProcess[] {

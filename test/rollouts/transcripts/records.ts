@@ -3,6 +3,7 @@ import { attempts } from './scenarios/attempts.ts'
 import { health } from './scenarios/health.ts'
 import { holds } from './scenarios/holds.ts'
 import { lastWrite } from './scenarios/last-write.ts'
+import { pace } from './scenarios/pace.ts'
 import { stages } from './scenarios/stages.ts'
 import { waiting } from './scenarios/waiting.ts'
 import { writeErrors } from './scenarios/write-errors.ts'
@@ -15,6 +16,7 @@ export const records: Record<string, Run[]> = {
   health,
   holds,
   'last-write': lastWrite,
+  pace,
   stages,
   waiting,
   'write-errors': writeErrors,

@@ -86,6 +86,19 @@ export const waiting = [
     await script.pass(10)
     script.launch(canary)
   }),
+  scenario('a stage is healthy in only every other look', withRings, async (script) => {
+    await script.start('canary:20')
+    await script.after('stage-confirmed', 6)
+    const { asked, processes } = script.leader
+    script.note('the consumers are late in every other look')
+    const looksMax = asked.verdicts + 400
+    while (!script.hasEnded && asked.verdicts < looksMax) {
+      const { verdicts } = asked
+      for (const process of processes.all) process.values = verdicts % 2 ? 'applied' : 'late'
+      await script.leader.run(60_000, () => asked.verdicts > verdicts)
+    }
+    script.setProcesses(canary, { values: 'applied' })
+  }),
   scenario('the rollout pauses too often', withRings, async (script) => {
     await script.start('canary:600')
     await script.after('stage-confirmed')
