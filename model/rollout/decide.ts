@@ -169,7 +169,7 @@ function pauseOnce (pause: Pause, look: Look): Action {
 }
 
 function waitForReports ({ record, facts, tracker: { lateSince, stage } }: Look): Action {
-  // A stored wait tells the API that the time of the stage stands still.
+  // With a stored wait, the API shows that the time of the stage stands still.
   const hasStopped = stage.watch.phase === 'baking' && stage.watch.waitedMs > 0
   if (hasStopped && record.rollout!.waitedMs === undefined) return { type: 'store-times' }
   // Only the health check is missing, and its result causes a look.

@@ -113,7 +113,8 @@ export class Budget {
 }
 
 /** @param given the parts of the trial that the process should have */
-function isRestarting ({ end, probe, trial, refused, wasUnwell }: Member, given: string[]): boolean {
+function isRestarting (member: Member, given: string[]): boolean {
+  const { end, probe, trial, refused, wasUnwell } = member
   if (end !== undefined || wasUnwell) return false
   if (probe?.state === 'starting') return true
   const confirmed = partsOf(trial)

@@ -36,7 +36,7 @@ t.test('completes a deletion although the stage names a ring', async (t) => {
   await protect(fleet.tenant, [{ ring: 'canary', seconds: 1 }])
   const id = await start(fleet, [{ type: 'delete', tenant: fleet.tenant, collection: 'env', key: 'MODE' }])
   await fleet.event(id, 'finished')
-  t.equal(fleet.exposed.length, 1)
+  t.equal(fleet.exposed.length, 2)
   t.equal(fleet.record(id).rollout!.stages[0]!.state, 'passed')
 })
 
@@ -59,7 +59,7 @@ t.test('picks a process if the ring of a protection has no consumer, and needs n
   const ids = [await start(fleet, [fleet.put('A', 1, 'web')]), await start(fleet, [fleet.put('B', 1, 'idle')])]
   for (const id of ids) await fleet.event(id, 'finished')
   t.strictSame(ids.map((id) => fleet.record(id).rollout!.stages[0]!.state), ['passed', 'skipped'])
-  t.equal(fleet.exposed.length, 1)
+  t.equal(fleet.exposed.length, 2)
   const { stdout, stderr } = await run(t, ['audit', fleet.tenant], { CHANGEWELL_URL: node.url })
   const mark = `rollout ${ids[1]}, STAGES SKIPPED for lack of consumers`
   t.strictSame(stdout.match(/rollout \d+, STAGES SKIPPED[^)]*/g), [mark, mark], 'the new collection and its key')

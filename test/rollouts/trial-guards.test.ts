@@ -129,7 +129,7 @@ t.test('picks again if an override takes the values from all canaries', async (t
   const fleet = await Fleet.create(t, node, ['web', 'billing'])
   await fleet.add(2)
   const [billing] = await fleet.add(1, 'billing')
-  const id = await fleet.start()
+  const id = await fleet.start(undefined, [{ ring: '5%', seconds: 10 }])
   await fleet.event(id, 'stage-confirmed')
   await fleet.write([fleet.put('MODE', 'own', 'web')])
   await waitFor(() => billing.trial !== null, 'the second canary')
