@@ -10,6 +10,8 @@ export interface ForecastText {
   /** The headings, then the largest programs with their instances in each stage. Empty without programs. */
   table: string[][]
   warnings: string[]
+  /** Names the programs without a readiness probe. */
+  note: string | undefined
 }
 
 const rowsMax = 8
@@ -17,7 +19,7 @@ const namesMax = 3
 
 const untriedReasons: Record<UntriedCause, string> = {
   library: 'no support for trials',
-  job: 'running only at intervals',
+  job: 'a job, whose next run gets the change',
   unwell: 'already rejecting values or restarting',
   'too-large': 'change too large for a trial',
 }
@@ -36,6 +38,7 @@ export function describeForecast (
     summary: wouldPause ? 'The rollout would pause, because no ring has a consumer.' : `The rollout ${extent}takes about ${durationText(seconds)}.`,
     table: programs.length === 0 ? [] : [['Program', 'Instances', ...stages.map(({ ring }) => ring)], ...rowsOf(forecast, stages)],
     warnings: warningsOf(forecast),
+    note: probeNoteOf(forecast),
   }
 }
 
@@ -73,6 +76,14 @@ function warningsOf ({ programs, untried, untriedCount, gaps }: Forecast): strin
   }
   if (gaps.length > 0) warnings.push(`Consumers can be missing. ${gaps.join(' ')}`)
   return warnings
+}
+
+function probeNoteOf ({ programs }: Forecast): string | undefined {
+  // A node up to 0.4.0 knows no probes, and omits the field.
+  const lacking = programs.filter(({ hasProbe }) => hasProbe === false)
+  if (lacking.length === 0) return undefined
+  return `Without a readiness probe, a program can pass a stage while it answers with errors: ${namesOf(lacking)}. ` +
+    'Add one with "run --ready URL", or in the client library.'
 }
 
 function isInStage ({ stages }: Forecast['programs'][number]): boolean {

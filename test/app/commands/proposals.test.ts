@@ -129,7 +129,9 @@ test('a second person reviews and decides', async (t) => {
     const stderr = 'Stages: canary:2h\n' +
       'The rollout updates 1 instance of 1 program step by step, and takes about 2h 1m.\n' +
       '  Program                        Instances  canary\n' +
-      '  web in acme/production/canary  1          1\n'
+      '  web in acme/production/canary  1          1\n' +
+      'Note: Without a readiness probe, a program can pass a stage while it answers with errors: ' +
+      'web in acme/production/canary. Add one with "run --ready URL", or in the client library.\n'
     matches(t, await ann(`put ${env} other 4 --propose --dry-run`), { code: 0, stderr })
     const id = idOf(await ann(`put ${env} other 4 --propose --stages canary:1h`))
     const approval = bob(`proposals approve ${id} --yes --wait 5m`)
