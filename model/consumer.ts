@@ -1,9 +1,13 @@
 /** A consumer is a program that reads a tenant, and reports which revision it has applied. */
 
-/** In the order of a list: problems come first. */
 export const consumerStates = ['failed', 'rejected', 'late', 'silent', 'current'] as const
 
 export type ConsumerState = typeof consumerStates[number]
+
+/** The state and the readiness in one word, for people. In the order of a list: problems come first. */
+export const conditions = ['failed', 'rejected', 'unready', 'late', 'silent', 'starting', 'current'] as const
+
+export type Condition = typeof conditions[number]
 
 export const readinessStates = ['starting', 'ready', 'unready'] as const
 
@@ -72,6 +76,8 @@ export interface ConsumerList {
   consumers: Consumer[]
   /** Nodes of 0.2.0 omit `failed`. */
   counts: Record<ConsumerState, number>
+  /** Nodes up to 0.4.0 omit this field. */
+  conditions?: Record<Condition, number>
   /** Names of the nodes that did not respond, while consumers of theirs have not appeared at another node. */
   unreachable: string[]
   /** Names of the nodes that have just restarted. Nodes of 0.2.0 omit this field and the next two. */
@@ -82,6 +88,39 @@ export interface ConsumerList {
   full?: string[]
   /** Above 0 if nodes have restarted or are full: the time until their consumers have reported again. */
   incompleteSeconds: number
+}
+
+/** The last readiness of a process says nothing after its end. */
+export function isLive ({ state }: Pick<Consumer, 'state'>): boolean {
+  return state !== 'silent' && state !== 'failed'
+}
+
+export function conditionOf (consumer: Pick<Consumer, 'state' | 'readiness'>): Condition {
+  const { state, readiness } = consumer
+  if (!isLive(consumer) || state === 'rejected') return state
+  return readiness === undefined || readiness.state === 'ready' ? state : readiness.state
+}
+
+export function countConditions (consumers: Consumer[]): Record<Condition, number> {
+  const counts = { failed: 0, rejected: 0, unready: 0, late: 0, silent: 0, starting: 0, current: 0 }
+  for (const consumer of consumers) counts[conditionOf(consumer)]++
+  return counts
+}
+
+/** Also accepts the list of a node up to 0.4.0, which knows no probes. */
+export function conditionsIn ({ counts, conditions }: ConsumerList): Record<Condition, number> {
+  return conditions ?? { ...countConditions([]), ...counts }
+}
+
+/** Returns the last failure of the probe of a live consumer. The text comes from a reader, so escape it. */
+export function probeFailureOf (consumer: Pick<Consumer, 'state' | 'readiness'>): string | undefined {
+  const { readiness } = consumer
+  return isLive(consumer) && readiness?.state !== 'ready' ? readiness?.reason || undefined : undefined
+}
+
+/** Returns a text such as `is unready: status 500`. The reason comes from a reader, so escape it. */
+export function readinessText ({ state, reason }: Readiness): string {
+  return reason ? `is ${state}: ${reason}` : `is ${state}`
 }
 
 /** Returns a sentence for each reason why consumers can be missing from a list. */
@@ -102,8 +141,9 @@ export function consumerName ({ name, instance, tenant }: Pick<Consumer, 'name' 
 }
 
 /** Says why a consumer is not current. The text comes from a reader, so escape it. */
-export function consumerProblem ({ state, revision, rejected, revoked }: Consumer): string {
+export function consumerProblem ({ state, revision, rejected, revoked, readiness }: Consumer): string {
   if (state === 'silent') return `${revoked ? 'lost its access' : 'stopped reporting'} at revision ${revision}`
+  if (rejected === undefined && readiness !== undefined && readiness.state !== 'ready') return readinessText(readiness)
   if (rejected === undefined) return `still at revision ${revision}`
   return `${state === 'failed' ? 'failed with' : 'rejects'} revision ${rejected.revision}: ${rejected.reason}`
 }

@@ -1,4 +1,4 @@
-/** A program whose instances reject their values, have failed, or crash. See docs/internals/consumers.md. */
+/** A program whose instances reject their values, fail, stay unready or crash. See docs/internals/consumers.md. */
 export interface FailingProgram {
   /** The name of the tenant. */
   tenant: string

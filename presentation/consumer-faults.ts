@@ -1,17 +1,20 @@
 import type { Fault } from './cluster-faults.ts'
-import { consumerName, type Consumer, type ConsumerList } from '../model/consumer.ts'
+import { conditionOf, conditionsIn, consumerName, type Condition, type Consumer, type ConsumerList } from '../model/consumer.ts'
 
 /** A consumer that is late for longer is stuck. The alert rules have the same limit. */
 const lateSecondsMax = 300
 const namesMax = 3
 
 /** Lists the problems of consumers. The texts contain names that readers have chosen, so escape them. */
-export function findConsumerFaults ({ consumers, counts, full = [] }: ConsumerList): Fault[] {
-  const inState = (wanted: Consumer['state']): Consumer[] => consumers.filter(({ state }) => state === wanted)
+export function findConsumerFaults (list: ConsumerList): Fault[] {
+  const { consumers, full = [] } = list
+  const counts = conditionsIn(list)
+  const inState = (wanted: Condition): Consumer[] => consumers.filter((each) => conditionOf(each) === wanted)
   const stuck = inState('late').filter(({ lagSeconds }) => lagSeconds > lateSecondsMax)
   const groups = [
     { total: counts.failed, listed: inState('failed'), what: 'failed', fix: 'Correct the values or the program, and start it again.' },
     { total: counts.rejected, listed: inState('rejected'), what: 'rejected a revision', fix: 'Correct the values, or undo the write.' },
+    { total: counts.unready, listed: inState('unready'), what: 'become unready', fix: 'The readiness probe fails. Check the values and the log of the program.' },
     { total: stuck.length, listed: stuck, what: 'been late for more than 5 minutes', fix: 'Check the program and its reload.' },
     { total: counts.silent, listed: inState('silent'), what: 'stopped reporting', fix: 'The program may run with old values. Check its token and its network.' },
   ]

@@ -1,9 +1,41 @@
 /* The progress of a running rollout, as the command line and the console show it. */
 import { countText, numberText } from '../lib/amounts.ts'
-import { instanceStates, type InstanceState } from '../model/trial.ts'
+import { readinessText } from '../model/consumer.ts'
+import { instanceStates } from '../model/trial.ts'
 import type { ProposalSummary, RolloutProgram } from './responses.ts'
 
-export type InstanceCounts = Record<InstanceState, number>
+export type RolloutInstance = RolloutProgram['instances'][number]
+
+/** The state and the readiness of an instance in one word. Problems come first. */
+export const instanceMarks = ['rejected', 'ended', 'unready', 'starting', 'picked', 'trying', 'waiting', 'untried'] as const
+
+export type InstanceMark = typeof instanceMarks[number]
+
+export type InstanceCounts = RolloutProgram['counts']
+
+export type MarkCounts = Record<InstanceMark, number>
+
+/** The readiness counts only with the new values, so that no other problem looks like one of the rollout. */
+export function markOf ({ state, readiness }: RolloutInstance): InstanceMark {
+  const hasValues = state === 'picked' || state === 'trying'
+  return hasValues && readiness !== undefined && readiness.state !== 'ready' ? readiness.state : state
+}
+
+export function markCountsOf (programs: readonly RolloutProgram[]): MarkCounts {
+  const counts = { ...countsOf(programs), unready: 0, starting: 0 }
+  for (const instance of programs.flatMap(({ instances }) => instances)) {
+    counts[instance.state]--
+    counts[markOf(instance)]++
+  }
+  return counts
+}
+
+/** Returns what the mark of an instance does not say. The text comes from a reader, so escape it. */
+export function instanceNoteOf (instance: RolloutInstance): string | undefined {
+  const { readiness, job } = instance
+  if (readiness === undefined || readiness.state === 'ready') return job ? 'is a job' : undefined
+  return markOf(instance) === readiness.state ? readiness.reason : readinessText(readiness)
+}
 
 export function programText ({ name, tenant }: Pick<RolloutProgram, 'name' | 'tenant'>): string {
   return `${name} in ${tenant}`
@@ -15,7 +47,7 @@ export function isInWaves ({ state, stages = [] }: ProposalSummary): boolean {
 }
 
 export function countsOf (programs: readonly RolloutProgram[]): InstanceCounts {
-  const sumOf = (state: InstanceState): number => programs.reduce((sum, { counts }) => sum + counts[state], 0)
+  const sumOf = (state: keyof InstanceCounts): number => programs.reduce((sum, { counts }) => sum + counts[state], 0)
   return Object.fromEntries(instanceStates.map((state) => [state, sumOf(state)])) as InstanceCounts
 }
 
@@ -24,8 +56,8 @@ export function instanceCountOf (counts: InstanceCounts): number {
 }
 
 /** Returns a text such as `2 trying, 38 waiting`. */
-export function countsText (counts: InstanceCounts): string {
-  return instanceStates.filter((state) => counts[state] > 0).map((state) => `${numberText(counts[state])} ${state}`).join(', ')
+export function countsText (counts: Partial<MarkCounts>): string {
+  return instanceMarks.filter((mark) => counts[mark]).map((mark) => `${numberText(counts[mark]!)} ${mark}`).join(', ')
 }
 
 /** Returns a text such as `46 instances of 3 programs`. */
@@ -35,6 +67,11 @@ export function fleetText (programs: readonly RolloutProgram[]): string {
 
 /** Puts the programs with failures first, so that a shortened list has them. */
 export function failuresFirst (programs: readonly RolloutProgram[]): RolloutProgram[] {
-  const rankOf = ({ counts }: RolloutProgram): number => counts.rejected + counts.ended > 0 ? 0 : 1
-  return programs.toSorted((a, b) => rankOf(a) - rankOf(b))
+  const failing = new Set(programs.filter(hasFailure))
+  return [...failing, ...programs.filter((program) => !failing.has(program))]
+}
+
+function hasFailure (program: RolloutProgram): boolean {
+  const { rejected, ended, unready } = markCountsOf([program])
+  return rejected + ended + unready > 0
 }

@@ -1,7 +1,8 @@
 /* Describes the progress of a rollout. */
 import type { RolloutDetails, RolloutProgram } from '../../presentation/responses.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
-import { countsOf, countsText, failuresFirst, programText } from '../../presentation/rollout-progress.ts'
+import { consumerName, readinessText } from '../../model/consumer.ts'
+import { countsText, failuresFirst, markCountsOf, markOf, programText } from '../../presentation/rollout-progress.ts'
 import { table } from './table.ts'
 
 type Stage = RolloutDetails['stages'][number]
@@ -24,17 +25,27 @@ export function consumersText ({ consumers }: Stage): string {
 export function programsTable (programs: RolloutProgram[]): string {
   const shown = failuresFirst(programs)
   const rest = programs.length > programsMax ? shown.splice(programsMax - 1) : []
-  const rows = shown.map((each) => [programText(each), countsText(each.counts), pickedText(each)])
-  if (rest.length > 0) rows.push([`${rest.length} more programs`, countsText(countsOf(rest)), 'to see all, add --json'])
-  return table([['PROGRAM', 'INSTANCES', 'PICKED'], ...rows])
+  const rows = shown.map((each) => [programText(each), countsText(markCountsOf([each])), pickedText(each)])
+  if (rest.length > 0) rows.push([`${rest.length} more programs`, countsText(markCountsOf(rest)), 'to see all, add --json'])
+  return table([['PROGRAM', 'INSTANCES', 'PICKED'], ...rows]) + unreadyLines(shown)
+}
+
+/** Returns one line with a reason for each program that has an unready instance. */
+function unreadyLines (programs: RolloutProgram[]): string {
+  const lines = programs.flatMap(({ tenant, name, instances }) => {
+    const first = instances.find((each) => markOf(each) === 'unready')
+    if (first === undefined) return []
+    return `${consumerName({ tenant, name, instance: first.instance })} ${readinessText(first.readiness!)}`
+  })
+  return lines.map((line) => `${escapeLine(line)}\n`).join('')
 }
 
 /** Returns a text such as `web-2 (rejected), web-1 and 3 more`. */
 function pickedText ({ instances, counts }: RolloutProgram): string {
-  const states = ['rejected', 'ended', 'picked', 'trying'] as const
-  const names = states.flatMap((state) => instances.filter((each) => each.state === state))
-    .slice(0, instancesMax).map(({ instance, state }) => state === 'trying' ? instance : `${instance} (${state})`)
-  const omitted = states.reduce((sum, state) => sum + counts[state], 0) - names.length
+  const marks = ['rejected', 'ended', 'unready', 'starting', 'picked', 'trying'] as const
+  const names = marks.flatMap((mark) => instances.filter((each) => markOf(each) === mark))
+    .slice(0, instancesMax).map((each) => markOf(each) === 'trying' ? each.instance : `${each.instance} (${markOf(each)})`)
+  const omitted = counts.rejected + counts.ended + counts.picked + counts.trying - names.length
   return names.join(', ') + (omitted > 0 && names.length > 0 ? ` and ${omitted} more` : '')
 }
 

@@ -1,11 +1,11 @@
 import { useMemo, useState } from 'preact/hooks'
 import { countText, numberText } from '../../lib/amounts.ts'
-import type { ConsumerList } from '../../model/consumer.ts'
+import { countConditions, type ConsumerList } from '../../model/consumer.ts'
 import { get } from '../api/call.ts'
 import { useLoaded } from '../api/load.ts'
 import { rootsOf, servicesOf, type Service } from '../api/services.ts'
 import { useTenants } from '../api/tenants.ts'
-import { ConsumerCounts, Gaps, totalOf } from '../parts/consumers.tsx'
+import { brokenCountOf, ConsumerCounts, Gaps, totalOf } from '../parts/consumers.tsx'
 import { FirstStep } from '../parts/first-step.tsx'
 import { Failure } from '../parts/notice.tsx'
 import { link } from '../parts/route.ts'
@@ -48,13 +48,11 @@ export function ServicesPage () {
 
 function Card ({ service, list }: { service: Service, list: ConsumerList | undefined }) {
   const roots = rootsOf(service)
-  const counts = { failed: 0, rejected: 0, late: 0, silent: 0, current: 0 }
-  for (const { tenant, state } of list?.consumers ?? []) {
-    if (roots.some((root) => `${tenant}/`.startsWith(`${root}/`))) counts[state]++
-  }
+  const isOwn = (tenant: string): boolean => roots.some((root) => `${tenant}/`.startsWith(`${root}/`))
+  const counts = countConditions(list?.consumers.filter(({ tenant }) => isOwn(tenant)) ?? [])
   return (
     <li>
-      <a class={`panel ${counts.failed + counts.rejected > 0 ? 'troubled' : ''}`} href={link(['services', service.id])}>
+      <a class={`panel ${brokenCountOf(counts) > 0 ? 'troubled' : ''}`} href={link(['services', service.id])}>
         <span class='labelled'><b>{service.name}</b> <ConsumerCounts counts={counts} /></span>
         <small class='muted'>{[service.id, service.environments.map(({ name }) => name).join(', ')].filter(Boolean).join(' · ')}</small>
       </a>

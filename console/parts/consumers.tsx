@@ -1,4 +1,6 @@
-import { gapsOf, type Consumer, type ConsumerList } from '../../model/consumer.ts'
+import {
+  conditionOf, conditionsIn, gapsOf, probeFailureOf, type Condition, type Consumer, type ConsumerList,
+} from '../../model/consumer.ts'
 import { get, url } from '../api/call.ts'
 import { countText, numberText } from '../../lib/amounts.ts'
 import { useLoaded } from '../api/load.ts'
@@ -18,7 +20,7 @@ export function Consumers ({ tenant }: { tenant: string }) {
     <section>
       <div class='heading'>
         <h2>Consumers</h2>
-        {value !== undefined && <ConsumerCounts counts={value.counts} />}
+        {value !== undefined && <ConsumerCounts counts={conditionsIn(value)} />}
       </div>
       <Failure error={error} />
       {value !== undefined && <Gaps list={value} />}
@@ -41,29 +43,43 @@ export function Consumers ({ tenant }: { tenant: string }) {
   )
 }
 
-export function ConsumerCounts ({ counts }: Pick<ConsumerList, 'counts'>) {
+export function ConsumerCounts ({ counts }: { counts: Partial<Record<Condition, number>> }) {
   const present = Object.entries(counts).filter(([, count]) => count > 0)
   return <>{present.map(([state, count]) => <span key={state} class={`state ${state}`}>{numberText(count)} {state}</span>)}</>
+}
+
+/** Returns the number of consumers that cannot work with their values. */
+export function brokenCountOf ({ failed, rejected, unready }: Record<Condition, number>): number {
+  return failed + rejected + unready
 }
 
 export function totalOf ({ counts }: ConsumerList): number {
   return Object.values(counts).reduce((sum, count) => sum + count, 0)
 }
 
-export function Name ({ consumer: { name, instance } }: { consumer: Consumer }) {
-  return <span>{name} <span class='muted'>{instance}</span></span>
-}
-
-export function Status ({ consumer: { state, rejected, revoked, replaced, trials = [] } }: { consumer: Consumer }) {
+export function Name ({ consumer: { name, instance, job } }: { consumer: Consumer }) {
   return (
     <span>
-      <span class={`state ${replaced ? 'late' : state}`}>{replaced ? 'replaced' : state}</span>
+      {name} <span class='muted'>{instance}</span>
+      {job && <span class='badge job' title='A job keeps its values until it ends.'>job</span>}
+    </span>
+  )
+}
+
+export function Status ({ consumer }: { consumer: Consumer }) {
+  const { state, rejected, revoked, replaced, readiness, trials = [] } = consumer
+  const condition = conditionOf(consumer)
+  const probeFailure = probeFailureOf(consumer)
+  return (
+    <span>
+      <span class={`state ${replaced ? 'late' : condition}`}>{replaced ? 'replaced' : condition}</span>
       {trials.map((id) => <a key={id} class='badge trial' href={link(['rollouts', String(id)])}>trial #{id}</a>)}
       {revoked && <span class='reason'>Its credentials can no longer read the tenant.</span>}
       {replaced && <span class='reason'>A later write has replaced the value.</span>}
       {rejected !== undefined && state !== 'current' && (
         <span class='reason'><a href={link(['changes', String(rejected.revision)])}>Revision {rejected.revision}</a>: {rejected.reason}</span>
       )}
+      {probeFailure !== undefined && <span class={readiness!.state === 'unready' ? 'reason' : 'reason muted'}>Probe: {probeFailure}</span>}
     </span>
   )
 }

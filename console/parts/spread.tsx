@@ -1,8 +1,9 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
+import { conditionsIn } from '../../model/consumer.ts'
 import { useDeliveries, type Delivery } from '../api/deliveries.ts'
 import type { Written } from '../api/written.ts'
-import { Gaps, Name, Status } from './consumers.tsx'
+import { brokenCountOf, Gaps, Name, Status } from './consumers.tsx'
 import { Failure } from './notice.tsx'
 import { Undo } from './undo.tsx'
 
@@ -31,9 +32,9 @@ interface DeliveryProps {
 }
 
 /** Returns the class for the color of a verdict. A good one is green only if instances run, and none has failed. */
-export function toneOf ({ verdict, list: { counts } }: Delivery): string {
+export function toneOf ({ verdict, list }: Delivery): string {
   if (verdict.result !== 'good') return verdict.result === 'bad' ? 'rejected' : 'late'
-  return verdict.running > 0 && counts.failed + counts.rejected === 0 ? 'current' : 'silent'
+  return verdict.running > 0 && brokenCountOf(conditionsIn(list)) === 0 ? 'current' : 'silent'
 }
 
 /** Shows the verdict on a write, and its first consumers. */

@@ -18,6 +18,8 @@ export interface Presence extends Pick<Sighting, 'key' | 'startedAt' | 'reported
   /** The id of the trial on its last stream, and the time since which it has had one. */
   sentTrial?: string | undefined
   trialAt?: number | undefined
+  /** The end of its last trial, while it has none. */
+  trialEndedAt?: number | undefined
   /** No node has an open stream of it. Unless that stream was cut, only missed reports can show its end. */
   lacksStream?: boolean | undefined
   /** It has announced trials, but has not reported yet. `report` has only its names. */
@@ -204,7 +206,7 @@ function withTrial (presence: Presence, sightings: Sightings, responding: Readon
   presence.pick = last?.pick
   presence.sentTrial = last?.trial
   presence.lacksStream = ![...sightings.values()].some(({ stream }) => stream === 'open')
-  if (last?.trial === undefined) return Object.assign(presence, { trialAt: undefined })
+  if (last?.trial === undefined) return Object.assign(presence, { trialAt: undefined, trialEndedAt: last?.trialAt })
   // A node that the process has left keeps the trial of that time.
   const same = [...sightings.values()].filter(({ trial }) => sharePart(trial, last.trial))
   return Object.assign(presence, { trialAt: Math.min(...same.map(({ trialAt }) => trialAt!)) })

@@ -1,5 +1,6 @@
 import { groupBy } from '../../lib/group-by.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
+import { readinessText } from '../../model/consumer.ts'
 import { failingProgramsMax, type FailingProgram, type FailingPrograms } from '../../model/failing-program.ts'
 import { Problem } from '../../model/problem.ts'
 import { judge } from '../../model/verdict/judge.ts'
@@ -20,6 +21,9 @@ const recentMs = 30 * 60_000
 /** A process that ends later than this after a write, without a reason, may be part of a scale-down. */
 const blameMs = 10 * 60_000
 
+/** An instance is unready for a shorter time while it drains, or while it recovers from a trial. */
+export const unreadyMs = 30_000
+
 /** The clocks of two nodes can differ by this much. */
 const skewMs = 250
 
@@ -30,7 +34,10 @@ type Moment = Pick<Facts, 'now' | 'gaps'>
 /** `at` is on the clock of the rosters. */
 interface Write { revision: number, at: number }
 
-/** Finds the programs that reject their values, have failed, or have a bad verdict on a recent write. */
+/** The problem that one instance has reported, and the write that is its likely cause. */
+interface Example { instance: string, problem: string, revision: number | undefined }
+
+/** Finds the programs that reject their values, have failed, stay unready, or have a bad verdict on a recent write. */
 export class Failures {
   readonly #context: Omit<ReadingContext, 'budget'>
   readonly #timeOf: (write: Pending) => number
@@ -45,9 +52,9 @@ export class Failures {
   async find (presences: Presence[], moment: Moment): Promise<FailingPrograms> {
     const { now, gaps } = moment
     for (const [program, at] of this.#crashedAt) if (at < now - recentMs) this.#crashedAt.delete(program)
-    const suspects = new Set(presences
-      .filter(({ report, end }) => report.rejected !== undefined || (end?.at ?? 0) > now - recentMs)
-      .map(({ report }) => programOf(report)))
+    const isSuspect = (each: Presence): boolean => (
+      each.report.rejected !== undefined || (each.end?.at ?? 0) > now - recentMs || staysUnready(each, now))
+    const suspects = new Set(presences.filter(isSuspect).map(({ report }) => programOf(report)))
     const members = await membersOf(presences.filter(({ report }) => suspects.has(programOf(report))), this.#context)
     const since = members.length === 0 ? 0 : await this.#recentRevision()
     const slices = new Slices()
@@ -72,15 +79,16 @@ export class Failures {
       .filter(({ rejected, refused }) => rejected !== undefined && refused.length === 0)
     const rejecting = last.filter(({ end }) => end === undefined)
     const failed = last.filter(({ end, sentTrial }) => end?.how === 'failed' && sentTrial === undefined)
+    const counted = new Set(rejecting)
+    const unready = processes.filter((each) => staysUnready(each, moment.now) && !counted.has(each))
     const crashes = this.#findCrashes(processes, writes, moment)
     // The verdict also counts a process that has failed.
-    const instances = rejecting.length + Math.max(failed.length, crashes?.count ?? 0)
+    const instances = rejecting.length + unready.length + Math.max(failed.length, crashes?.count ?? 0)
     if (instances === 0) return null
     const first = rejecting[0] ?? failed[0]
-    const { instance, problem } = first === undefined
-      ? crashes!.instances[0]!
-      : { instance: first.instance, problem: rejectionText(first.rejected!, first.end !== undefined) }
-    const { revision } = crashes ?? writes.findLast((write) => write.revision <= first!.rejected!.revision) ?? {}
+    const own = first === undefined ? unreadinessOf(unready[0], writes) : rejectionOf(first, writes)
+    const { instance, problem } = own ?? crashes!.instances[0]!
+    const { revision } = crashes ?? own!
     const example = `${instance || name}: ${problem}`
     return { tenant, tenantId: String(tenantId), name, instances, example, ...revision !== undefined && { revision } }
   }
@@ -127,4 +135,24 @@ export class Failures {
       throw error
     })
   }
+}
+
+/** The rollout reports the instances that are unready with its trial. */
+function staysUnready (process: Pick<Member, 'probe' | 'end' | 'sentTrial' | 'trialEndedAt'>, now: number): boolean {
+  const { probe, end, sentTrial, trialEndedAt = -Infinity } = process
+  if (probe?.state !== 'unready' || end !== undefined || sentTrial !== undefined) return false
+  return now - Math.max(probe.unreadyAt, trialEndedAt) >= unreadyMs
+}
+
+function rejectionOf ({ instance, rejected, end }: Member, writes: Write[]): Example {
+  const cause = writes.findLast(({ revision }) => revision <= rejected!.revision)
+  return { instance, problem: rejectionText(rejected!, end !== undefined), revision: cause?.revision }
+}
+
+function unreadinessOf (member: Member | undefined, writes: Write[]): Example | undefined {
+  if (member?.probe === undefined) return undefined
+  const { instance, probe } = member
+  // A later write, such as an attempt at a repair, cannot be the cause.
+  const cause = writes.findLast(({ at }) => at <= probe.unreadyAt + skewMs)
+  return { instance, problem: readinessText(probe), revision: cause?.revision }
 }

@@ -14,6 +14,7 @@ import { TenantSurvey } from './tenant-survey.ts'
 /** A process, without relation to a write. With `wasUnwell`, it is unready, or lacks or rejects committed values. */
 export interface Member extends Process, Pick<Presence, 'pick' | 'sentTrial' | 'trialAt' | 'isOpening' | 'lacksStream'> {
   tenantId: number
+  trialEndedAt?: number | undefined
   inherit: boolean
   collections: string[] | undefined
   /** The id of the trial that it has confirmed. */
@@ -69,6 +70,7 @@ export async function membersOf (presences: Presence[], context: Omit<ReadingCon
         // A process that hangs does not learn of the end of its trial.
         sentTrial: sentTrial ?? (end && trial),
         trialAt,
+        trialEndedAt: presence.trialEndedAt,
         isOpening,
         lacksStream,
       })

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Gauge, type Registry } from 'prom-client'
-import type { ConsumerList } from '../../model/consumer.ts'
+import { conditionOf, isLive, readinessStates, type Consumer, type ConsumerList } from '../../model/consumer.ts'
 import type { FailingPrograms } from '../../model/failing-program.ts'
 import type { Metrics } from '../metrics/index.ts'
 
@@ -35,10 +35,38 @@ export function consumerMetrics (registry: Registry, list: Survey<ConsumerList>)
     help: 'Age of the oldest change that a reporting consumer has not applied (leader only)',
     registers: [],
     async collect () {
-      const live = (await survey())?.consumers.filter(({ state }) => state !== 'silent') ?? []
-      this.set(live.reduce((oldest, { lagSeconds }) => Math.max(oldest, lagSeconds), 0))
+      const lagging = (await survey())?.consumers.filter(hasKnownLag) ?? []
+      this.set(lagging.reduce((oldest, { lagSeconds }) => Math.max(oldest, lagSeconds), 0))
     },
   }))
+  registry.registerMetric(new Gauge({
+    name: 'changewell_consumers_readiness',
+    help: 'Running consumers with a readiness probe, by its state (leader only)',
+    labelNames: ['state'],
+    registers: [],
+    async collect () {
+      const live = (await survey())?.consumers.filter(isLive)
+      this.reset()
+      if (live === undefined) return
+      for (const state of readinessStates) {
+        this.set({ state }, live.filter(({ readiness }) => readiness?.state === state).length)
+      }
+    },
+  }))
+  registry.registerMetric(new Gauge({
+    name: 'changewell_consumers_jobs',
+    help: 'Running consumers that are jobs (leader only)',
+    registers: [],
+    async collect () {
+      const live = (await survey())?.consumers.filter(isLive) ?? []
+      this.set(live.filter(({ job }) => job).length)
+    },
+  }))
+}
+
+/** Until its first probe passes, a process reports revision 0, so its lag has the age of its tenant. */
+function hasKnownLag (consumer: Consumer): boolean {
+  return !['silent', 'starting', 'unready'].includes(conditionOf(consumer))
 }
 
 /** @param find returns the failing programs of the cluster, or null if this node is not the leader */
@@ -46,13 +74,13 @@ export function failureMetrics ({ registry, namingRegistry }: Metrics, find: Sur
   const survey = paced(find)
   registry.registerMetric(new Gauge({
     name: 'changewell_failing_programs',
-    help: 'Programs with instances that reject their values, have failed or crash (leader only)',
+    help: 'Programs with instances that reject their values, have failed, stay unready or crash (leader only)',
     registers: [],
     async collect () { this.set((await survey())?.programCount ?? 0) },
   }))
   namingRegistry.registerMetric(new Gauge({
     name: 'changewell_failing_instances',
-    help: 'Instances that reject their values, have failed or crash, for at most 100 programs (leader only)',
+    help: 'Instances that reject their values, have failed, stay unready or crash, for at most 100 programs (leader only)',
     labelNames: ['tenant', 'program'],
     registers: [],
     async collect () {

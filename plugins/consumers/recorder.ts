@@ -90,7 +90,7 @@ export class Recorder {
   setTrial (key: string, trial: string | undefined): void {
     const sighting = this.#rosters.sighting(this.roster, key)
     if (sighting === undefined || sighting.trial === trial) return
-    if (!sharePart(trial, sighting.trial)) sighting.trialAt = trial === undefined ? undefined : this.#now()
+    if (!sharePart(trial, sighting.trial)) sighting.trialAt = this.#now()
     sighting.trial = trial
     this.#publish(sighting)
   }

@@ -30,7 +30,7 @@ export interface Sighting {
   pick?: string
   /** Stands for the first report until it arrives. */
   announced?: Report | undefined
-  /** The id of the last trial that the node has sent, and the time since which the process has had one. */
+  /** The id of the last trial that the node has sent, and the time since which the process has had one, or none. */
   trial?: string | undefined
   trialAt?: number | undefined
   /** The last time at which the process became unready, and at which this ended. */

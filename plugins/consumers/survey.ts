@@ -1,4 +1,6 @@
-import { consumerStates, type Consumer, type ConsumerList, type ConsumerState } from '../../model/consumer.ts'
+import {
+  conditionOf, conditions, countConditions, type Consumer, type ConsumerList, type ConsumerState,
+} from '../../model/consumer.ts'
 import { Slices } from '../../lib/pacing/slices.ts'
 import { rolloutsIn } from '../../model/trial.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
@@ -15,7 +17,7 @@ const recentRevisionsMax = 20_000
 /** Combines the reports of all nodes, and determines the state of each consumer. Problems come first. */
 export async function surveyConsumers (
   reports: AgedReport[], context: Omit<ReadingContext, 'budget'>, range: SurveyRange
-): Promise<Pick<ConsumerList, 'consumers' | 'counts'>> {
+): Promise<Pick<ConsumerList, 'consumers' | 'counts' | 'conditions'>> {
   const { database, tail: { lastRevision } } = context
   const slices = new Slices()
   const now = Date.now()
@@ -27,15 +29,15 @@ export async function surveyConsumers (
     for (const report of group) {
       if (slices.isOver) await slices.next()
       const progress = await survey.progressOf(range.since === undefined ? report : withoutRefusal(report))
-      if (progress === null) continue
-      // No write that is made after the failure of a consumer can be late for it.
-      if (hasFailedBefore(report, range.since)) progress.lag = { count: 0, first: undefined }
+      if (progress === null || isJobWithoutWrite(report, progress, range)) continue
+      // No write can be late for a consumer that has failed before it, or for a job, whose next run gets it.
+      if (report.job === true || hasFailedBefore(report, range.since)) progress.lag = { count: 0, first: undefined }
       consumers.push(consumerOf(report, tenant, progress, now))
     }
   }
   const counts = { rejected: 0, late: 0, silent: 0, current: 0, failed: 0 }
   for (const { state } of consumers) counts[state]++
-  return { consumers: consumers.sort(byStateAndName), counts }
+  return { consumers: consumers.sort(byConditionAndName), counts, conditions: countConditions(consumers) }
 }
 
 /** A group has either the recent or the other reports of one tenant, and is sorted by revision. */
@@ -58,6 +60,12 @@ function listed (reports: AgedReport[], { since, until }: SurveyRange): AgedRepo
   // The `--wait` of older releases would wait for an instance that has failed before the write, and has been replaced.
   const running = new Set(present.filter((report) => !report.stopped && !isSilent(report)).map(programOf))
   return present.filter((report) => !hasFailedBefore(report, since ?? until) || !running.has(programOf(report)))
+}
+
+/** The `--wait` of older releases must neither wait for such a job, nor take it for a confirmation. */
+function isJobWithoutWrite ({ job }: Report, { lag, rejects }: Progress, { since, until }: SurveyRange): boolean {
+  const selectsWrite = since !== undefined || until !== undefined
+  return job === true && selectsWrite && lag.count > 0 && !rejects
 }
 
 function hasFailedBefore ({ failed, rejected }: Report, revision: number | undefined): boolean {
@@ -104,8 +112,8 @@ function consumerOf (report: AgedReport, tenant: TenantNode, progress: Progress,
   }
 }
 
-function byStateAndName (a: Consumer, b: Consumer): number {
+function byConditionAndName (a: Consumer, b: Consumer): number {
   const compare = (x: string, y: string): number => x < y ? -1 : Number(x > y)
-  return consumerStates.indexOf(a.state) - consumerStates.indexOf(b.state) ||
+  return conditions.indexOf(conditionOf(a)) - conditions.indexOf(conditionOf(b)) ||
     compare(a.tenant, b.tenant) || compare(a.name, b.name) || compare(a.instance, b.instance)
 }

@@ -63,3 +63,24 @@ t.test('keeps a rejection in the shortened table of a running rollout', async (t
   t.match(lines[1], /^p299 in acme +1 rejected, 2 waiting +a\\tb \(rejected\)$/)
   t.match(lines[40], /^261 more programs +261 trying, 522 waiting /)
 })
+
+t.test('names the programs without a probe in one note', async (t) => {
+  const programs = ['a\n', 'b', 'c', 'd', 'e'].map((name) => ({ ...program(name, 2, [1, 1]), hasProbe: name === 'b' }))
+  t.strictSame(linesOf({ programs }).slice(8), [
+    'Note: Without a readiness probe, a program can pass a stage while it answers with errors: ' +
+      'a\\n in acme, c in acme, d in acme and 1 more. Add one with "run --ready URL", or in the client library.',
+  ])
+})
+
+t.test('gives the reason of an instance that is unready with the trial', async (t) => {
+  const readiness = { state: 'unready', reason: 'status\n500' } as const
+  const counts = { rejected: 0, ended: 0, picked: 1, trying: 1, waiting: 0, untried: 1 }
+  const instances: RolloutProgram['instances'] = [
+    { instance: 'a', state: 'untried', readiness }, { instance: 'b', state: 'trying' }, { instance: 'c', state: 'picked', readiness },
+  ]
+  t.strictSame(programsTable([{ tenant: 'acme', name: 'web', counts, instances }]).split('\n').slice(1), [
+    'web in acme  1 unready, 1 trying, 1 untried  c (unready), b',
+    'web (c) in acme is unready: status\\n500',
+    '',
+  ])
+})

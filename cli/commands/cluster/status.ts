@@ -18,7 +18,7 @@ import { findConsumerFaults } from '../../../presentation/consumer-faults.ts'
 export default function status (command: Command): void {
   addNodeOptions(command)
     .description('Shows every node of the cluster and the state of an upgrade, and explains how to fix problems. The exit code is 1 if the cluster has a problem. ' +
-      'Also names silent, failed and rejecting consumers, which do not change the exit code. ' +
+      'Also names silent, failed, unready and rejecting consumers, which do not change the exit code. ' +
       'Cells are empty if this machine cannot connect to the node, or if your credentials lack the admin role.')
     .option('--json', 'Print JSON')
     .action(run)

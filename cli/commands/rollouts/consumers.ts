@@ -1,6 +1,6 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
-import { gapsOf, type Consumer } from '../../../model/consumer.ts'
+import { conditionOf, gapsOf, isLive, probeFailureOf, type Consumer } from '../../../model/consumer.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { openCall } from '../../api/call.ts'
 import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
@@ -18,6 +18,8 @@ export default function consumers (command: Command): void {
     .action(run)
     .addHelpText('after', `
 States: current, late, rejected, failed for a program that has ended with an error, and silent for one that has stopped reporting
+Readiness: a terminal shows starting or unready instead of current or late, with the last failure of the probe. It also marks jobs.
+  In a pipe, the readiness is the tenth column, its reason the eleventh, and the word job the twelfth.
 Trials: the ids of the rollouts whose values a program runs with before their last write. In a pipe, they are the ninth column.
 
 Examples:
@@ -29,22 +31,49 @@ async function run (tenant: string | undefined, { url, json }: NodeOptions): Pro
   const list = await listConsumers(await openCall(url), tenant, 'limit=100000')
   if (json) return printJson(list)
   if (list.consumers.length === 0) stderr.write(`No program has reported${tenant === undefined ? '' : ' for this tenant'}. Replicas, sync and run report by default.\n`)
-  else printConsumers(list.consumers)
+  else if (stdout.isTTY) printForPeople(list.consumers)
+  else printForPrograms(list.consumers)
   const gaps = gapsOf(list)
   if (gaps.length > 0) stderr.write(`Warning: consumers can be missing. ${gaps.join(' ')}\n`)
 }
 
-function printConsumers (all: Consumer[]): void {
-  const hasTrials = all.some(({ trials = [] }) => trials.length > 0)
-  // Programs rely on the positions of the other columns, and a terminal cuts the last one.
+function printForPeople (all: Consumer[]): void {
+  const hasTrials = all.some(hasTrial)
+  // A terminal cuts the last column, so the trials come before it.
   const withTrials = (cells: string[], trials: string): string[] => (
-    hasTrials ? cells.toSpliced(stdout.isTTY ? -1 : cells.length, 0, trials) : cells)
-  const headings = ['TENANT', 'NAME', 'INSTANCE', 'STATE', 'REVISION', 'LAG', 'LAST REPORT', 'REJECTED']
+    hasTrials ? cells.toSpliced(-1, 0, trials) : cells)
+  const lastHeading = all.some(probeFailureOf) ? 'REASON' : 'REJECTED'
+  const headings = ['TENANT', 'NAME', 'INSTANCE', 'STATE', 'REVISION', 'LAG', 'LAST REPORT', lastHeading]
   printRows(withTrials(headings, 'TRIALS'), all.map((consumer) => {
-    const { tenant, name, instance, state, revision, lag, reportedAt, trials = [] } = consumer
-    const progress = [state, String(revision), String(lag), ageText(reportedAt)]
-    return withTrials([tenant, name, instance, ...progress, rejectionOf(consumer)], trials.join())
+    const state = conditionOf(consumer) + (consumer.job ? ' (job)' : '')
+    const reason = rejectionOf(consumer) || (probeFailureOf(consumer) ?? '')
+    return withTrials([...firstCellsOf(consumer, state), reason], consumer.trials?.join() ?? '')
   }))
+}
+
+/** Programs rely on the states and the positions of the columns. The later columns appear only if they are in use. */
+function printForPrograms (all: Consumer[]): void {
+  const hasHealth = all.some(({ readiness, job }) => readiness !== undefined || job)
+  const columnCount = hasHealth ? Infinity : all.some(hasTrial) ? 9 : 8
+  printRows(null, all.map((consumer) => {
+    const { state, trials = [], readiness, job } = consumer
+    return [
+      ...firstCellsOf(consumer, state),
+      rejectionOf(consumer),
+      trials.join(),
+      isLive(consumer) ? readiness?.state ?? '' : '',
+      escapeLine(probeFailureOf(consumer) ?? ''),
+      job ? 'job' : '',
+    ].slice(0, columnCount)
+  }))
+}
+
+function firstCellsOf ({ tenant, name, instance, revision, lag, reportedAt }: Consumer, state: string): string[] {
+  return [tenant, name, instance, state, String(revision), String(lag), ageText(reportedAt)]
+}
+
+function hasTrial ({ trials = [] }: Consumer): boolean {
+  return trials.length > 0
 }
 
 function rejectionOf ({ rejected, revoked }: Consumer): string {

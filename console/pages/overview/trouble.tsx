@@ -1,6 +1,6 @@
 import { countText, numberText } from '../../../lib/amounts.ts'
 import { findFaults } from '../../../presentation/cluster-faults.ts'
-import type { ConsumerList } from '../../../model/consumer.ts'
+import { conditionOf, conditionsIn, type ConsumerList } from '../../../model/consumer.ts'
 import { get } from '../../api/call.ts'
 import { readCluster } from '../../api/cluster.ts'
 import { useLoaded } from '../../api/load.ts'
@@ -19,7 +19,7 @@ export function ConsumerTrouble () {
   const list = error === undefined ? value : undefined
   return (
     <section aria-label='Consumers'>
-      <div class='heading'><h2>Consumers</h2>{list !== undefined && <ConsumerCounts counts={list.counts} />}</div>
+      <div class='heading'><h2>Consumers</h2>{list !== undefined && <ConsumerCounts counts={conditionsIn(list)} />}</div>
       <Failure error={error} />
       {list !== undefined && <><Gaps list={list} /><Troubled list={list} /></>}
     </section>
@@ -28,10 +28,11 @@ export function ConsumerTrouble () {
 
 function Troubled ({ list }: { list: ConsumerList }) {
   const total = totalOf(list)
+  const { current } = conditionsIn(list)
   if (total === 0) return <p class='panel empty'>No program reports yet. Replicas, changewell sync and changewell run report by default.</p>
-  if (total === list.counts.current) return <p class='panel empty'>No problems in the reports of {countText(total, 'consumer')}.</p>
-  const troubled = list.consumers.filter(({ state }) => state !== 'current')
-  const unlisted = total - list.counts.current - troubled.length
+  if (total === current) return <p class='panel empty'>No problems in the reports of {countText(total, 'consumer')}.</p>
+  const troubled = list.consumers.filter((each) => conditionOf(each) !== 'current')
+  const unlisted = total - current - troubled.length
   return (
     <ul class='panel items pairs'>
       {troubled.map((consumer, at) => (
@@ -39,7 +40,7 @@ function Troubled ({ list }: { list: ConsumerList }) {
           <Name consumer={consumer} /> <Status consumer={consumer} />
           <small class='muted'>
             <a href={link(['data', consumer.tenant])}>{consumer.tenant}</a>
-            {consumer.state === 'late' && ` · ${ageText(consumer.lagSeconds)} behind`} · last report <Moment time={consumer.reportedAt} />
+            {conditionOf(consumer) === 'late' && ` · ${ageText(consumer.lagSeconds)} behind`} · last report <Moment time={consumer.reportedAt} />
           </small>
         </li>
       ))}

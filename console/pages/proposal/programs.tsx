@@ -1,14 +1,19 @@
 import { useState } from 'preact/hooks'
 import { countText, numberText } from '../../../lib/amounts.ts'
-import { instanceStates, type InstanceState } from '../../../model/trial.ts'
+import { readinessText } from '../../../model/consumer.ts'
 import type { RolloutProgram } from '../../../presentation/responses.ts'
-import { countsOf, countsText, failuresFirst, fleetText, instanceCountOf, programText } from '../../../presentation/rollout-progress.ts'
+import {
+  countsText, failuresFirst, fleetText, instanceCountOf, instanceMarks, instanceNoteOf, markCountsOf, markOf,
+  programText, type InstanceMark, type RolloutInstance,
+} from '../../../presentation/rollout-progress.ts'
 import { Dialog } from '../../parts/dialog.tsx'
 import { Table } from '../../parts/table.tsx'
 
-const meanings: Record<InstanceState, string> = {
+const meanings: Record<InstanceMark, string> = {
   rejected: 'refuses the new values',
   ended: 'has ended with the new values',
+  unready: 'fails its probe with the new values',
+  starting: 'has not passed its probe with the new values yet',
   picked: 'has not confirmed the new values',
   trying: 'runs with the new values',
   waiting: 'has the old values',
@@ -25,14 +30,14 @@ export function Programs ({ programs }: { programs: RolloutProgram[] }) {
   const [isWhole, setWhole] = useState(false)
   const [chosenId, setChosenId] = useState<string>()
   const chosen = programs.find((program) => idOf(program) === chosenId)
-  const counts = countsOf(programs)
+  const counts = markCountsOf(programs)
   const shown = failuresFirst(programs).slice(0, isWhole ? undefined : firstPrograms)
   return (
     <section aria-label='Instances'>
       <h2>{fleetText(programs)}</h2>
       <p class='instance-legend'>
-        {instanceStates.filter((state) => counts[state] > 0).map((state) => (
-          <span key={state}><i class={`instance is-${state}`} /> <b>{numberText(counts[state])} {state}</b>: {meanings[state]}</span>
+        {instanceMarks.filter((mark) => counts[mark] > 0).map((mark) => (
+          <span key={mark}><i class={`instance is-${mark}`} /> <b>{numberText(counts[mark])} {mark}</b>: {meanings[mark]}</span>
         ))}
       </p>
       <ul class='programs'>
@@ -53,8 +58,10 @@ function idOf ({ tenant, name }: RolloutProgram): string {
 }
 
 function Program ({ program, onChoose }: { program: RolloutProgram, onChoose: () => void }) {
-  const { name, tenant, counts, instances } = program
-  const total = instanceCountOf(counts)
+  const { name, tenant, instances } = program
+  const counts = markCountsOf([program])
+  const total = instanceCountOf(program.counts)
+  const unready = instances.find((each) => markOf(each) === 'unready')
   const hasMarks = total <= marksMax && instances.length === total
   return (
     <li>
@@ -63,9 +70,10 @@ function Program ({ program, onChoose }: { program: RolloutProgram, onChoose: ()
         <span class='muted'>{numberText(counts.trying)} of {numberText(total)}</span>
         <span class={hasMarks ? 'instances' : 'instances instance-bar'} role='img' aria-label={countsText(counts)}>
           {hasMarks
-            ? instances.map(({ instance, state }, at) => <i key={at} class={`instance is-${state}`} title={`${instance}: ${state}`} />)
-            : instanceStates.map((state) => counts[state] > 0 && <i key={state} class={`instance is-${state}`} style={{ flexGrow: counts[state] }} />)}
+            ? instances.map((each, at) => <i key={at} class={`instance is-${markOf(each)}`} title={`${each.instance}: ${markOf(each)}`} />)
+            : instanceMarks.map((mark) => counts[mark] > 0 && <i key={mark} class={`instance is-${mark}`} style={{ flexGrow: counts[mark] }} />)}
         </span>
+        {unready !== undefined && <span class='reason'>{unready.instance} {readinessText(unready.readiness!)}</span>}
       </button>
     </li>
   )
@@ -74,15 +82,26 @@ function Program ({ program, onChoose }: { program: RolloutProgram, onChoose: ()
 function Instances ({ program, onClose }: { program: RolloutProgram, onClose: () => void }) {
   const { counts, instances } = program
   const omitted = instanceCountOf(counts) - instances.length
-  const sorted = instanceStates.flatMap((state) => instances.filter((instance) => instance.state === state))
+  const sorted = instanceMarks.flatMap((mark) => instances.filter((each) => markOf(each) === mark))
   return (
     <Dialog label={programText(program)} onClose={onClose}>
       <h2>{programText(program)}</h2>
       <Table
         label='Instances of the program' headings={['Instance', 'State']}
-        rows={sorted.map(({ instance, state }) => [instance, <span key='state'><i class={`instance is-${state}`} /> {state}</span>])}
+        rows={sorted.map((each) => [each.instance, <State key='state' instance={each} />])}
       />
-      {omitted > 0 && <p class='muted'>and {numberText(omitted)} more. In total: {countsText(counts)}.</p>}
+      {omitted > 0 && <p class='muted'>and {numberText(omitted)} more. In total: {countsText(markCountsOf([program]))}.</p>}
     </Dialog>
+  )
+}
+
+function State ({ instance }: { instance: RolloutInstance }) {
+  const mark = markOf(instance)
+  const note = instanceNoteOf(instance)
+  return (
+    <span>
+      <i class={`instance is-${mark}`} /> {mark}
+      {note && <span class={instance.readiness?.state === 'unready' ? 'reason' : 'reason muted'}>{note}</span>}
+    </span>
   )
 }

@@ -1,9 +1,9 @@
 import { countText, numberText } from '../../../lib/amounts.ts'
-import type { Consumer, ConsumerList } from '../../../model/consumer.ts'
+import { conditionsIn, type Consumer, type ConsumerList } from '../../../model/consumer.ts'
 import { get, url } from '../../api/call.ts'
 import { useLoaded, type Loaded } from '../../api/load.ts'
 import type { Service } from '../../api/services.ts'
-import { ConsumerCounts, Gaps, Name, Status, totalOf } from '../../parts/consumers.tsx'
+import { brokenCountOf, ConsumerCounts, Gaps, Name, Status, totalOf } from '../../parts/consumers.tsx'
 import { Details } from '../../parts/details.tsx'
 import { Failure, Notice } from '../../parts/notice.tsx'
 import { RestrictionMarks } from '../../parts/restrictions.tsx'
@@ -31,9 +31,9 @@ export function useInstances ({ id, environments }: Service): Loaded<Place[]> {
 /** Says which environments have instances that cannot run with their values. */
 export function InstanceAlarm ({ value = [] }: Loaded<Place[]>) {
   const texts = value
-    .map(({ name, list }) => ({ name, total: totalOf(list), count: list.counts.failed + list.counts.rejected }))
+    .map(({ name, list }) => ({ name, total: totalOf(list), count: brokenCountOf(conditionsIn(list)) }))
     .filter(({ count }) => count > 0).map(({ name, total, count }) => `${numberText(count)} of ${numberText(total)} in ${name}`)
-  return texts.length === 0 ? null : <Notice kind='warning'><b>Instances have failed or reject their values:</b> {listText(texts)}.</Notice>
+  return texts.length === 0 ? null : <Notice kind='warning'><b>Instances have failed, are unready or reject their values:</b> {listText(texts)}.</Notice>
 }
 
 export function Instances ({ value = [], error }: Loaded<Place[]>) {
@@ -54,7 +54,7 @@ function Environment ({ name, tenant, list }: Place) {
     <article class='panel card'>
       <div class='card-head'>
         <h3 class='labelled'><a href={link(['data', tenant])}>{name}</a> <RestrictionMarks tenant={tenant} hasText /></h3>
-        <span class='labelled muted'>{total === 0 ? 'No instance reports' : <ConsumerCounts counts={list.counts} />}</span>
+        <span class='labelled muted'>{total === 0 ? 'No instance reports' : <ConsumerCounts counts={conditionsIn(list)} />}</span>
       </div>
       <Gaps list={list} />
       {consumers.length > 0 && <Rows consumers={consumers.slice(0, firstCount)} />}

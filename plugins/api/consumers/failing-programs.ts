@@ -36,7 +36,7 @@ export function failingProgramsRoute (instance: FastifyInstance): void {
     schema: {
       operationId: 'listFailingPrograms',
       summary: 'List failing programs',
-      description: 'Asks all nodes for the programs whose instances reject their values, have failed, or have crashed after a write. Problems with the trial of a rollout do not count.',
+      description: 'Asks all nodes for the programs whose instances reject their values, have failed, stay unready, or have crashed after a write. Problems with the trial of a rollout do not count.',
       tags: ['changes'],
       params: tenantParams(),
       querystring: query,

@@ -74,7 +74,7 @@ export const list = Type.Object({
     identity: Type.Optional(Type.String({ description: 'Identity of the consumer. Absent for anonymous callers.' })),
     trials: Type.Optional(Type.Array(Type.Integer(), { description: 'Ids of the rollouts whose values the consumer runs with before their last write.' })),
     state: Type.Enum([...consumerStates], { description: '`late` if the lag is above 0, `silent` if the consumer has missed three reports or has lost its stream, and `failed` if it has ended because of an error. With `since`, `rejected` means that the selected changes caused the rejection.' }),
-    lag: Type.Integer({ description: `Number of changes that concern the consumer, and that it has not applied. At most ${lagMax}.` }),
+    lag: Type.Integer({ description: `Number of changes that concern the consumer, and that it has not applied. At most ${lagMax}, and 0 for a job.` }),
     lagSeconds: Type.Integer({ description: 'Age of the oldest of these changes.' }),
     reportedAt: Type.String({ format: 'date-time', description: 'Time of the last report.' }),
     ageSeconds: Type.Optional(Type.Number({ description: 'Age of the last report.' })),
@@ -82,7 +82,7 @@ export const list = Type.Object({
     revoked: Type.Optional(Type.Boolean({ description: 'True if the consumer is silent because its credentials can no longer read the tenant.' })),
     causedByWrite: Type.Optional(Type.Boolean({ description: 'Only with `since`: true if the selected changes caused the rejection or the failure.' })),
     replaced: Type.Optional(Type.Boolean({ description: 'Only with `since`: true if the consumer has applied later changes, and a value of the selected changes has been replaced. It may never have used this value.' })),
-  }), { description: 'Sorted by state, with problems first, and then by name.' }),
+  }), { description: 'Sorted in the order of `conditions`, with problems first, and then by name. With `since` or `until`, omits the jobs that run with earlier values.' }),
   counts: Type.Object({
     rejected: Type.Integer(),
     late: Type.Integer(),
@@ -92,6 +92,17 @@ export const list = Type.Object({
   }, {
     description: 'Number of consumers in each state, including those beyond `limit`.',
   }),
+  conditions: Type.Optional(Type.Object({
+    failed: Type.Integer(),
+    rejected: Type.Integer(),
+    unready: Type.Integer(),
+    late: Type.Integer(),
+    silent: Type.Integer(),
+    starting: Type.Integer(),
+    current: Type.Integer(),
+  }, {
+    description: 'Like `counts`, but a late or current consumer whose probe does not pass counts as `unready` or `starting` instead. Nodes up to 0.4.0 omit this field.',
+  })),
   unreachable: Type.Array(Type.String(), { description: 'Nodes that did not respond, while consumers of theirs have not appeared at another node.' }),
   restarted: Type.Optional(Type.Array(Type.String(), { description: 'Nodes that have just restarted, while consumers of theirs have not returned.' })),
   busy: Type.Optional(Type.Array(Type.String(), { description: 'Always empty since release 0.4.0.' })),
@@ -101,6 +112,7 @@ export const list = Type.Object({
   examples: [{
     consumers: [{ tenant: 'acme', ...example, inherit: false, state: 'current', lag: 0, lagSeconds: 0, reportedAt: '2026-11-23T21:45:10.057Z' }],
     counts: { rejected: 0, late: 0, silent: 0, current: 1, failed: 0 },
+    conditions: { failed: 0, rejected: 0, unready: 0, late: 0, silent: 0, starting: 0, current: 1 },
     unreachable: [],
     restarted: [],
     busy: [],
