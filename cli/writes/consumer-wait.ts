@@ -2,7 +2,7 @@ import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { count } from '../../lib/amounts.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
-import { consumerName, consumerProblem, type Consumer } from '../../model/consumer.ts'
+import { consumerName, consumerProblem, isLive, type Consumer } from '../../model/consumer.ts'
 import type { Verdict } from '../../model/verdict/types.ts'
 import { Watch } from '../../model/verdict/watch.ts'
 import { callOf, type StreamCall } from '../api/call.ts'
@@ -40,8 +40,6 @@ const bakePollMsMax = 1000
 
 /** Drives the `Watch` of `--wait` and `--bake`: asks a node for verdicts, and prints progress. */
 export class ConsumerWait {
-  /** The last one. */
-  verdict: Verdict | null = null
   readonly #send: StreamCall
   readonly #write: Written
   readonly #demands: Demands
@@ -50,6 +48,10 @@ export class ConsumerWait {
   readonly #source: VerdictSource
   readonly #others: OtherValues | null
   readonly #startedAt = performance.now()
+  /** The last one. */
+  #verdict: Verdict | null = null
+  /** The last poll has ended with an error. */
+  #isCutOff = false
   #shownProgress: string | null = null
   #hasShownExcuse = false
 
@@ -64,11 +66,16 @@ export class ConsumerWait {
     this.#others = this.#otherValues()
   }
 
+  /** Null if the last poll has failed, because the consumers may have changed since. */
+  get verdict (): Verdict | null {
+    return this.#isCutOff ? null : this.#verdict
+  }
+
   /** Returns null if the consumers have applied the write, and still run with it after `--bake`. */
   async findFailure (): Promise<Failure | null> {
     const failure = await this.#pollUntilGood(confirmPollMsMax)
     if (failure !== null) return failure
-    if ((this.verdict?.expected ?? 0) === 0) {
+    if ((this.#verdict?.expected ?? 0) === 0) {
       stderr.write(`${await this.#explainUnconfirmed()}\n`)
       return null
     }
@@ -121,11 +128,15 @@ export class ConsumerWait {
       waitedSeconds: (askedAt - this.#startedAt) / 1000,
       minConsumers: consumersMin,
       strict: isStrict,
-      habits: this.verdict?.habits,
+      habits: this.#verdict?.habits,
     })
-    this.verdict = verdict
+    this.#verdict = verdict
     this.#showProgress(verdict)
-    return verdict.result === 'good' ? await this.#checkOtherValues() : this.#failureOf(verdict)
+    const isGood = verdict.result === 'good'
+    const failure = isGood ? await this.#checkOtherValues() : this.#failureOf(verdict)
+    if (this.#isCutOff) stderr.write('The consumers can be watched again.\n')
+    this.#isCutOff = false
+    return failure
   }
 
   #failureOf (verdict: Verdict): Failure {
@@ -145,9 +156,11 @@ export class ConsumerWait {
   /** A node that does not answer can return before the deadline, so this failure is not final. */
   #failureAfter (error: unknown): Failure {
     if (!(error instanceof ExplainedError)) throw error
+    if (!this.#isCutOff) stderr.write(`Cannot watch the consumers, retrying: ${error.message}\n`)
+    this.#isCutOff = true
     return {
       reason: `cannot confirm revision ${this.#write.revision}: ${error.message}`,
-      keepsWrite: this.verdict?.keepsWrite === true,
+      keepsWrite: this.#verdict?.keepsWrite === true,
     }
   }
 
@@ -171,7 +184,6 @@ export class ConsumerWait {
     if (all.some(({ revoked }) => revoked)) {
       return 'No live consumer has confirmed the write, and some have lost their access.'
     }
-    const isLive = ({ state }: Consumer): boolean => state !== 'silent' && state !== 'failed'
     const readsCollection = ({ collections }: Consumer): boolean => (
       collection === undefined || collections?.includes(collection) !== false)
     if (!all.filter(isLive).some(readsCollection)) {

@@ -9,7 +9,8 @@ import { callOf, openCall, openStreamCall, type Call } from '../api/call.ts'
 import { listConsumers } from '../api/consumers.ts'
 import { durationOption } from '../options/duration.ts'
 import { ConsumerWait } from './consumer-wait.ts'
-import { undoWrite } from './undo-write.ts'
+import { explainingStop } from './explaining-stop.ts'
+import { undoWrite, type Write } from './undo-write.ts'
 import { warningsOf } from './verdict-text.ts'
 import { isMissingTenant } from './written-tenants.ts'
 import type { AppliedWrite } from '../api/write-plan.ts'
@@ -98,7 +99,7 @@ export async function waitForConsumers (
     consumersMin: options.minConsumers ?? 0,
     isStrict: options.strict === true,
   })
-  const failure = await wait.findFailure()
+  const failure = await explainingStop(wait.findFailure(), stopText(write, options))
   if (wait.verdict !== null) printVerdict(wait.verdict, failure !== null)
   if (failure === null) return
 
@@ -107,9 +108,24 @@ export async function waitForConsumers (
   if (hasChangedNothing) throw new ExplainedError(reason)
   if (keepsWrite) throw new ExplainedError(`${reason}\nNothing was undone.${note}`)
   const outcome = options.revertOnFailure
-    ? await undoWrite(call, write)
-    : `The write remains. To undo it, run: changewell undo ${revision}`
+    ? await explainingStop(undoWrite(call, write), undoStopText(write))
+    : remainsText(write)
   throw new ExplainedError(`${reason}\n${outcome}`)
+}
+
+function remainsText ({ revision }: Write): string {
+  return `The write remains. To undo it, run: changewell undo ${revision}`
+}
+
+function stopText (write: Write, { revertOnFailure }: WaitOptions): string {
+  const text = `the result for revision ${write.revision} is unknown.`
+  if (write.revision === write.previous) return text
+  const note = revertOnFailure ? ' A signal does not trigger --revert-on-failure.' : ''
+  return `${text}${note}\n${remainsText(write)}`
+}
+
+function undoStopText ({ revision }: Write): string {
+  return `the undo has no result. To make sure, run: changewell undo ${revision}`
 }
 
 async function newestRevision (call: Call, tenant: string): Promise<number> {
