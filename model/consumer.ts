@@ -118,11 +118,6 @@ export function probeFailureOf (consumer: Pick<Consumer, 'state' | 'readiness'>)
   return isLive(consumer) && readiness?.state !== 'ready' ? readiness?.reason || undefined : undefined
 }
 
-/** Returns a text such as `is unready: status 500`. The reason comes from a reader, so escape it. */
-export function readinessText ({ state, reason }: Readiness): string {
-  return reason ? `is ${state}: ${reason}` : `is ${state}`
-}
-
 /** Returns a sentence for each reason why consumers can be missing from a list. */
 export function gapsOf (list: Omit<ConsumerList, 'consumers' | 'counts'>): string[] {
   const { unreachable, restarted, busy = [], full = [], incompleteSeconds } = list

@@ -20,7 +20,7 @@ const namesMax = 3
 const untriedReasons: Record<UntriedCause, string> = {
   library: 'no support for trials',
   job: 'a job, whose next run gets the change',
-  unwell: 'already rejecting values or restarting',
+  unwell: 'already unready, rejecting values or restarting',
   'too-large': 'change too large for a trial',
 }
 

@@ -32,7 +32,7 @@ export function warningsOf ({ result, ended, ignored }: Verdict): string[] {
     warnings.push(`${count(ended.count, 'consumer')} ended during the wait:${findingsText(ended)}`)
   }
   if (ignored.count > 0) {
-    const noun = hasRejection(ignored) ? 'unwell consumer' : 'silent or failed consumer'
+    const noun = hasRejection(ignored) || hasUnready(ignored) ? 'unwell consumer' : 'silent or failed consumer'
     warnings.push(`ignored ${count(ignored.count, noun)}:${findingsText(ignored)}`)
   }
   return warnings
@@ -51,6 +51,8 @@ export function failureOf (verdict: Verdict, awaited: Awaited): string {
       return `${consumers} failed with revision ${revision}:${reasonsText(suspects)}`
     case 'restarts':
       return `${consumers} did not stay up with revision ${revision}:${list}`
+    case 'unready':
+      return `${consumers} did not work with revision ${revision}:${list}`
     case 'vanished':
       return `${consumers} ended after revision ${revision}, and did not return:${list}`
     case 'lost': {
@@ -73,19 +75,23 @@ export function failureOf (verdict: Verdict, awaited: Awaited): string {
 }
 
 function noneRunsText (suspects: Findings, revision: number): string {
+  if (hasUnready(suspects)) {
+    return `no consumer is ready with revision ${revision}:${findingsText(suspects)}`
+  }
   const reason = hasRejection(suspects) ? 'reject other values' : 'have failed or ended'
   return `no consumer runs with revision ${revision}, because they ${reason}.`
 }
 
-function timeoutText ({ suspects, gaps }: Verdict, awaited: Awaited): string {
+function timeoutText ({ cause, suspects, gaps }: Verdict, awaited: Awaited): string {
   const { revision, waitSeconds, isBaking } = awaited
   if (suspects.count === 0) {
     const reason = gaps.length > 0 ? incompleteText(gaps) : 'time has ended.'
     return `cannot confirm revision ${revision}, because the ${reason}`
   }
+  const goal = cause === 'starting' ? 'become ready with' : 'apply'
   const fault = isBaking
     ? `did not stay current after revision ${revision}`
-    : `did not apply revision ${revision} within ${waitSeconds} s`
+    : `did not ${goal} revision ${revision} within ${waitSeconds} s`
   const note = gaps.length > 0 ? `\nThe ${incompleteText(gaps)}` : ''
   return `${count(suspects.count, 'consumer')} ${fault}:${suspectsText(suspects)}${note}`
 }
@@ -109,6 +115,10 @@ function reasonsText (suspects: Findings): string {
 
 function hasRejection ({ instances }: Findings): boolean {
   return instances.some(({ problem }) => problem.startsWith('rejects'))
+}
+
+function hasUnready ({ instances }: Findings): boolean {
+  return instances.some(({ problem }) => /^is (not ready|starting)/.test(problem))
 }
 
 function findingsText (

@@ -32,7 +32,8 @@ const help = {
     'Follows a rollout to its end first, however long that takes.',
   minConsumers: 'With --wait, fail unless this many consumers have applied the write',
   bake: 'After --wait, watch the consumers for this time, such as 2m. ' +
-    'Fails if one rejects the write, or if more than a quarter of a program crash or hang.',
+    'Fails if one rejects the write, or if more than a quarter of a program crash, ' +
+    'hang or stay unready.',
   strict: 'With --wait, fail if any consumer is lost or rejects its values, ' +
     'as before you revoke an old password',
   revertOnFailure: 'Undo the write if --wait or --bake fails',

@@ -73,20 +73,16 @@ export class Failures {
 
   #examine (members: Member[], writes: Write[], moment: Moment): FailingProgram | null {
     const { tenant, tenantId, name } = members[0]!
-    // The rollout reports the problems with its trial.
-    const processes = members.map((each) => ({ ...each, wasUnwell: false, failedLater: each.sentTrial !== undefined }))
-    const last = placesOf(processes, moment.now).places.map((place) => place.at(-1) as Member)
-      .filter(({ rejected, refused }) => rejected !== undefined && refused.length === 0)
-    const rejecting = last.filter(({ end }) => end === undefined)
-    const failed = last.filter(({ end, sentTrial }) => end?.how === 'failed' && sentTrial === undefined)
-    const counted = new Set(rejecting)
-    const unready = processes.filter((each) => staysUnready(each, moment.now) && !counted.has(each))
-    const crashes = this.#findCrashes(processes, writes, moment)
+    const last = placesOf(members, moment.now).places.map((place) => place.at(-1) as Member)
+    const rejecting = last.filter((each) => each.end === undefined && rejectsCommitted(each))
+    const failed = last.filter(hasFailed)
+    const unready = last.filter((each) => staysUnready(each, moment.now) && !rejectsCommitted(each))
+    const crashes = this.#findCrashes(members, writes, moment)
     // The verdict also counts a process that has failed.
     const instances = rejecting.length + unready.length + Math.max(failed.length, crashes?.count ?? 0)
     if (instances === 0) return null
-    const first = rejecting[0] ?? failed[0]
-    const own = first === undefined ? unreadinessOf(unready[0], writes) : rejectionOf(first, writes)
+    const first = rejecting[0] ?? failed[0] ?? unready[0]
+    const own = first && exampleOf(first, writes)
     const { instance, problem } = own ?? crashes!.instances[0]!
     const { revision } = crashes ?? own!
     const example = `${instance || name}: ${problem}`
@@ -94,7 +90,10 @@ export class Failures {
   }
 
   /** Judges the newest writes after which processes have ended. */
-  #findCrashes (processes: Member[], writes: Write[], moment: Moment): Findings & { revision?: number } | null {
+  #findCrashes (members: Member[], writes: Write[], moment: Moment): Findings & { revision?: number } | null {
+    // The rollout reports the problems with its trial, and an unready process must not hide the crashes of others.
+    const processes = members.map((each) => (
+      { ...each, wasUnwell: false, failedLater: each.sentTrial !== undefined, probe: undefined }))
     const { program } = processes[0]!
     const ends = processes.flatMap(({ end }) => end === undefined ? [] : end.at + skewMs)
     const judged: Array<Partial<Write>> = writes.filter(({ at }, index) => {
@@ -144,15 +143,25 @@ function staysUnready (process: Pick<Member, 'probe' | 'end' | 'sentTrial' | 'tr
   return now - Math.max(probe.unreadyAt, trialEndedAt) >= unreadyMs
 }
 
-function rejectionOf ({ instance, rejected, end }: Member, writes: Write[]): Example {
-  const cause = writes.findLast(({ revision }) => revision <= rejected!.revision)
-  return { instance, problem: rejectionText(rejected!, end !== undefined), revision: cause?.revision }
+function rejectsCommitted ({ rejected, refused }: Member): boolean {
+  return rejected !== undefined && refused.length === 0
 }
 
-function unreadinessOf (member: Member | undefined, writes: Write[]): Example | undefined {
-  if (member?.probe === undefined) return undefined
-  const { instance, probe } = member
+/** Returns true if a process without a trial has reported an error as the cause of its end. */
+function hasFailed (member: Member): boolean {
+  const { end, sentTrial } = member
+  if (sentTrial !== undefined) return false
+  return end?.reason !== undefined || (end?.how === 'failed' && rejectsCommitted(member))
+}
+
+function exampleOf (member: Member, writes: Write[]): Example {
+  const { instance, rejected, end, probe } = member
+  if (rejectsCommitted(member)) {
+    const cause = writes.findLast(({ revision }) => revision <= rejected!.revision)
+    return { instance, problem: rejectionText(rejected!, end !== undefined), revision: cause?.revision }
+  }
+  const problem = end === undefined ? readinessText(probe!) : `has crashed: ${end.reason}`
   // A later write, such as an attempt at a repair, cannot be the cause.
-  const cause = writes.findLast(({ at }) => at <= probe.unreadyAt + skewMs)
-  return { instance, problem: readinessText(probe), revision: cause?.revision }
+  const since = end?.at ?? probe!.unreadyAt
+  return { instance, problem, revision: writes.findLast(({ at }) => at <= since + skewMs)?.revision }
 }

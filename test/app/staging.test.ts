@@ -80,7 +80,7 @@ t.test('gives the reason of an instance that is unready with the trial', async (
   ]
   t.strictSame(programsTable([{ tenant: 'acme', name: 'web', counts, instances }]).split('\n').slice(1), [
     'web in acme  1 unready, 1 trying, 1 untried  c (unready), b',
-    'web (c) in acme is unready: status\\n500',
+    'web (c) in acme is not ready: status\\n500',
     '',
   ])
 })

@@ -94,7 +94,7 @@ t.test('names a program that stays unready, with the write before the problem', 
   await report(site, 'b', revision, { readiness: ready })
   advanceClock()
   await site.write({ k: 'no repair' })
-  matches(t, await failing(), [{ name: 'web', instances: 1, revision, example: `a: is unready: ${unready.reason}` }])
+  matches(t, await failing(), [{ name: 'web', instances: 1, revision, example: `a: is not ready: ${unready.reason}` }])
   t.strictSame(await seriesOf(site.node, 'changewell_failing_instances'), [
     'changewell_failing_instances{tenant="acme/production",program="web"} 1',
   ])
@@ -102,6 +102,38 @@ t.test('names a program that stays unready, with the write before the problem', 
   matches(t, await failing(), [{ instances: 1, revision }], 'counts an instance once')
   await report(site, 'a', revision, { readiness: unready, stopped: true })
   t.strictSame(await failing(), [])
+})
+
+t.test('names a program whose instance has crashed, until it is replaced', async (t) => {
+  const site = await Site.start(t)
+  const failing = async () => (await site.node.get(`${production}/failing-programs`)).body.programs
+  const revision = await site.write({ k: 1 })
+  await report(site, 'a', revision, { failed: true, endedBy: 'program', rejected: { revision, reason: 'exit code 1' } })
+  matches(t, await failing(), [{ instances: 1, revision, example: 'a: has crashed: exit code 1' }])
+  await report(site, 'b', revision)
+  t.strictSame(await failing(), [])
+})
+
+t.test('says why an instance has not passed --wait', async (t) => {
+  const site = await Site.start(t)
+  async function put (readiness: Readiness, wait: string): Promise<string> {
+    const previous = await site.node.revision()
+    await report(site, 'a', previous, { readiness: ready })
+    const command = site.start(['put', 'acme/production/config', 'k', String(previous), '--wait', wait])
+    await waitFor(async () => await site.node.revision() > previous, 'the write')
+    await report(site, 'a', previous, { readiness })
+    return (await command.ended).stderr.split('changewell: ')[1]!
+  }
+  t.match(await put(starting, '3s'),
+    '1 consumer did not become ready with revision 6 within 3 s:\n  web (a) in acme/production: is starting: connection refused\n')
+  t.match(await put(unready, '60s'),
+    '1 consumer did not work with revision 7:\n  web (a) in acme/production: is not ready: status 500\\t\\u001b[2J\n')
+  const repair = site.start(['put', 'acme/production/config', 'k', '0', '--wait', '3s'])
+  await waitFor(async () => await site.node.revision() === 8, 'the write')
+  // An unwell instance gets some time to react.
+  advanceClock()
+  const { stderr } = await repair.ended
+  t.match(stderr, /no consumer is ready with revision 8:\n.*is not ready: status 500.*\nNothing was undone/)
 })
 
 t.test('shows the probes of a rollout, and leaves the problems of a trial to it', async (t) => {
