@@ -1,7 +1,8 @@
 import type { Report } from '../../../plugins/consumers/reports.ts'
 import { processKey } from '../../../plugins/consumers/sighting.ts'
 import type { Random } from '../../support/random.ts'
-import type { Cluster, Node, Stream } from './cluster.ts'
+import type { Cluster, State } from './cluster.ts'
+import { Link } from './link.ts'
 
 export const harms = ['rejects', 'crashes', 'crashes later', 'leaves', 'freezes', 'never confirms'] as const
 
@@ -83,14 +84,12 @@ export class Fleet {
   }
 }
 
-/** Connects, reports and retries like a client library. */
+/** A program with a library and without a probe. */
 class Process {
   readonly #fleet: Fleet
   readonly #slot: Slot
   readonly #report: Report
-  #connection: { node: Node, stream: Stream, close: () => void } | null = null
-  #failures = 0
-  #reports = 0
+  readonly #link: Link
   #hasEnded = false
   #isFrozen = false
   #hasChange = false
@@ -113,12 +112,17 @@ class Process {
       revision: 0,
       intervalSeconds: Math.max(5, Math.ceil(size / 3 / 200)),
     }
-    if (lifeMs !== undefined) this.#after(lifeMs * (0.8 + 0.4 * fleet.random.number()), () => this.#exit(saysGoodbye))
-    this.#after(0, () => this.#connect())
+    this.#link = new Link(fleet.cluster, fleet.random, {
+      report: this.#report,
+      take: (state) => this.#take(state),
+      isActive: () => !this.#hasEnded && !this.#isFrozen,
+    })
+    if (lifeMs === undefined) return
+    this.#link.after(lifeMs * (0.8 + 0.4 * fleet.random.number()), () => this.#exit(saysGoodbye))
   }
 
   get isConnected (): boolean {
-    return this.#connection !== null
+    return this.#link.isConnected
   }
 
   get hasChange (): boolean {
@@ -127,7 +131,7 @@ class Process {
 
   /** The process reads a stream that has a state. */
   get isUpToDate (): boolean {
-    return !this.#isFrozen && this.#connection?.stream.state() != null
+    return !this.#isFrozen && this.#link.hasState
   }
 
   /** The process runs without the change. */
@@ -135,23 +139,16 @@ class Process {
     return !this.#isFrozen && !this.#hasChange
   }
 
-  receive (): void {
-    if (this.#take()) this.#send()
-  }
-
   end (saysGoodbye: boolean): void {
     if (this.#hasEnded) return
-    if (saysGoodbye && !this.#isFrozen) this.#send({ stopped: true })
+    if (saysGoodbye && !this.#isFrozen) this.#link.send({ stopped: true })
     this.#hasEnded = true
-    this.#connection?.close()
+    this.#link.close()
     if (this.#slot.process === this) this.#slot.process = undefined
   }
 
-  /** Takes the state of the stream. Returns true if it is new. */
-  #take (): boolean {
-    const state = this.#isFrozen ? null : this.#connection?.stream.state()
-    if (state == null) return false
-    const { revision, trial, hasChange } = state
+  /** Returns true if the state is new. */
+  #take ({ revision, trial, hasChange }: State): boolean {
     const [isNew, isSwitch] = [!this.#isOpen, hasChange !== this.#hasChange]
     const isNews = isNew || isSwitch || trial !== this.#trial
     const { kind } = hasChange ? this.#slot.harm ?? {} : {}
@@ -176,7 +173,7 @@ class Process {
   #startHarm ({ kind, afterMs }: NonNullable<Slot['harm']>): void {
     const switches = this.#switches
     const later = (action: () => void): void => {
-      this.#after(afterMs, () => { if (switches === this.#switches) action() })
+      this.#link.after(afterMs, () => { if (switches === this.#switches) action() })
     }
     if (kind === 'crashes') this.#crash(false)
     if (kind === 'crashes later' || kind === 'leaves') later(() => this.#crash(kind === 'leaves'))
@@ -193,46 +190,5 @@ class Process {
     const crashes = this.#slot.crashes++
     this.#slot.isHarmed = true
     this.#exit(saysGoodbye, backsOff && crashes > 0 ? Math.min(300_000, 5000 * 2 ** crashes) : restartMs)
-  }
-
-  #connect (): void {
-    const { cluster, random } = this.#fleet
-    if (!cluster.isBalancerUp) return this.#retry()
-    const node = random.pick(cluster.up)
-    const { exchange } = node
-    const endStream = exchange!.recorder.openStream(this.#report.streamKey!, this.#report.tenants, '')
-    const stream = cluster.feed.open(node, { report: this.#report, receive: () => this.receive() })
-    const close = (): void => {
-      stream.close()
-      node.connections.delete(lose)
-      if (node.exchange === exchange) endStream(true)
-      this.#connection = null
-    }
-    const lose = (): void => {
-      close()
-      this.#retry()
-    }
-    node.connections.add(lose)
-    this.#connection = { node, stream, close }
-    this.#failures = 0
-    this.#take()
-    this.#send()
-  }
-
-  /** The pauses of the libraries of 0.3.0, which are longer than today's. */
-  #retry (): void {
-    this.#after(this.#fleet.random.number() * Math.min(30_000, 200 * 2 ** this.#failures++), () => this.#connect())
-  }
-
-  #send (fields: Partial<Report> = {}): void {
-    if (this.#connection === null || this.#hasEnded || !this.#isOpen) return
-    this.#connection.node.receive({ ...this.#report, ...fields })
-    if (this.#report.rejected !== undefined) this.#fleet.cluster.feed.onRejection(this.#report)
-    const number = ++this.#reports
-    this.#after(this.#report.intervalSeconds * 1000, () => { if (number === this.#reports) this.#send() })
-  }
-
-  #after (ms: number, action: () => void): void {
-    this.#fleet.cluster.clock.after(ms, () => { if (!this.#hasEnded && !this.#isFrozen) action() })
   }
 }

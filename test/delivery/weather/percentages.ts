@@ -43,7 +43,7 @@ export async function runRollout (
   return { result: resultOf(record), seconds, harm, harmsAll, exposed, hasLostLast, isSplit, text }
 }
 
-function resultOf (record: ProposalRecord): RolloutResult['result'] {
+export function resultOf (record: ProposalRecord): RolloutResult['result'] {
   if (isRolling(record) || isWatched(record)) return 'undecided'
   if (record.state === 'aborted' || record.state === 'undone') return record.state
   return record.rollout!.outcome!.result === 'good' ? 'completed' : 'unconfirmed'

@@ -14,6 +14,24 @@ export interface Scene {
 }
 
 /** Each kind starts now. */
+export const clusterWeathers: Record<string, (where: Pick<Fleet, 'cluster' | 'random'>) => void> = {
+  'balancer outage' ({ cluster, random }) {
+    cluster.isBalancerUp = false
+    for (const node of cluster.nodes) for (const lose of [...node.connections]) lose()
+    cluster.clock.after(random.between(0, 10_000), () => { cluster.isBalancerUp = true })
+  },
+  'dead node' ({ cluster, random }) {
+    if (cluster.up.length === 3) random.pick(cluster.up).stop()
+  },
+  'rolling restart' ({ cluster }) {
+    for (const [at, node] of cluster.nodes.entries()) {
+      cluster.clock.after(8000 * at, () => { if (cluster.up.length === 3) node.stop() })
+      cluster.clock.after(8000 * at + 4000, () => { if (node.exchange === null) node.start() })
+    }
+  },
+  'leader change': ({ cluster }) => cluster.elect(),
+}
+
 const weathers: Record<string, (fleet: Fleet) => void> = {
   'rolling update' (fleet) {
     const overlapMs = fleet.random.pick([3000, -1000, -5000])
@@ -36,21 +54,7 @@ const weathers: Record<string, (fleet: Fleet) => void> = {
     slot.process?.end(false)
     fleet.fill(slot, fleet.random.between(2000, 25_000))
   },
-  'balancer outage' ({ cluster, random }) {
-    cluster.isBalancerUp = false
-    for (const node of cluster.nodes) for (const lose of [...node.connections]) lose()
-    cluster.clock.after(random.between(0, 10_000), () => { cluster.isBalancerUp = true })
-  },
-  'dead node' ({ cluster, random }) {
-    if (cluster.up.length === 3) random.pick(cluster.up).stop()
-  },
-  'rolling restart' ({ cluster }) {
-    for (const [at, node] of cluster.nodes.entries()) {
-      cluster.clock.after(8000 * at, () => { if (cluster.up.length === 3) node.stop() })
-      cluster.clock.after(8000 * at + 4000, () => { if (node.exchange === null) node.start() })
-    }
-  },
-  'leader change': ({ cluster }) => cluster.elect(),
+  ...clusterWeathers,
 }
 
 /**
