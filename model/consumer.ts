@@ -147,3 +147,10 @@ export function consumerProblem ({ state, revision, rejected, revoked, readiness
 export function readinessText ({ state, reason }: Readiness): string {
   return `${state === 'starting' ? 'is starting' : 'is not ready'}${reason ? `: ${reason}` : ''}`
 }
+
+/** The reason comes from a reader, so escape the text. */
+export function rejectionText (rejected: NonNullable<ConsumerReport['rejected']>, hasFailed: boolean): string {
+  const { revision, reason, trial } = rejected
+  if (trial !== undefined) return `${hasFailed ? 'has ended with' : 'rejects'} the trial: ${reason}`
+  return `${hasFailed ? 'failed with' : 'rejects'} revision ${revision}: ${reason}`
+}

@@ -1,7 +1,7 @@
 import { partiesOf } from './parties.ts'
-import { examine, examineJob, hasEndedBefore, type Program, type Standing, type State } from './program.ts'
+import { examine, examineJob, type Program, type Standing, type State } from './program.ts'
 import { findingsOf, summaryOf } from './texts.ts'
-import { badCauses, habitsMax, type Facts, type Rules, type Verdict, type VerdictCause } from './types.ts'
+import { badCauses, habitsMax, type Facts, type Habit, type Rules, type Verdict, type VerdictCause } from './types.ts'
 
 const uncounted: State[] = ['left', 'unwell', 'gone']
 
@@ -23,6 +23,7 @@ export function judge (facts: Facts, rules: Rules): Verdict {
   const isBad = badCauses.some((each) => each === cause)
   const ended = inState(all, 'left', 'pausing', 'awaited', 'absent', 'lost', 'missing', 'loops')
   const isReturning = ({ process: { end } }: Standing): boolean => end!.how === 'missing' || end!.quietSince > end!.at
+  const weightOf = ({ lifeMs, unwell }: Habit): number => Number(lifeMs !== undefined || unwell > 0)
   return {
     result: cause === undefined ? 'good' : isBad ? 'bad' : 'unknown',
     ...cause !== undefined && { cause },
@@ -35,11 +36,11 @@ export function judge (facts: Facts, rules: Rules): Verdict {
     gaps: facts.gaps,
     isReturning: facts.isReturning === true || inState(all, 'awaited').some(isReturning),
     keepsWrite: objection !== null && keepsWrite(programs, objection),
-    habits: programs.flatMap(({ habit }) => habit ?? []).slice(0, habitsMax),
+    habits: programs.flatMap(({ habit }) => habit ?? []).sort((a, b) => weightOf(b) - weightOf(a)).slice(0, habitsMax),
   }
 }
 
-function findHarm (programs: Program[], { now, writtenAt, processes, gaps }: Facts, rules: Rules): Objection | null {
+function findHarm (programs: Program[], { gaps }: Facts, rules: Rules): Objection | null {
   const rejecting = inState(programs.flatMap(({ standings }) => standings), 'rejects')
   if (rejecting.length > 0) {
     return { cause: rejecting.every(({ process }) => process.end?.how === 'failed') ? 'failed' : 'rejected', suspects: rejecting }
@@ -47,18 +48,11 @@ function findHarm (programs: Program[], { now, writtenAt, processes, gaps }: Fac
   // A process that seems lost may have moved to a node about which nothing is known.
   const harmful: State[] = gaps.length > 0 ? ['unready', 'loops'] : ['unready', 'loops', 'lost']
   const harmed = beyondTolerance(programs, rules, ({ state }) => harmful.includes(state))
-  if (harmed.length > 0) return { cause: causeOfHarm(harmed), suspects: harmed }
-  if (rules.isStrict !== true || gaps.length > 0) return null
-  const lost = processes.filter((each) => each.end?.how === 'lost' && each.end.awaitedUntil <= now && !each.isJob)
-    .filter((process) => !hasEndedBefore(process, writtenAt))
-  const suspects = lost.map((process): Standing => ({ state: 'lost', process, wasUnwell: false, isProven: false }))
-  return suspects.length > 0 ? { cause: causeOfHarm(suspects), suspects } : null
-}
-
-function causeOfHarm (harmed: Standing[]): VerdictCause {
-  if (harmed.some(({ state }) => state === 'unready')) return 'unready'
-  if (harmed.some(({ state, process }) => state === 'loops' || process.end!.reason !== undefined)) return 'restarts'
-  return harmed.every(({ process }) => process.end!.how === 'left') ? 'vanished' : 'lost'
+  if (harmed.length === 0) return null
+  if (inState(harmed, 'unready').length > 0) return { cause: 'unready', suspects: harmed }
+  const hasCrashed = ({ state, process }: Standing): boolean => state === 'loops' || process.end!.reason !== undefined
+  if (harmed.some(hasCrashed)) return { cause: 'restarts', suspects: harmed }
+  return { cause: harmed.every(({ process }) => process.end!.how === 'left') ? 'vanished' : 'lost', suspects: harmed }
 }
 
 /** One tenant can override a value while the others still depend on the verdict. */
@@ -75,7 +69,7 @@ function findDoubt (programs: Program[], { gaps }: Facts, rules: Rules): Objecti
   const inDoubt = counted(all).filter(({ process, wasUnwell }) => process.values === 'doubt' && !wasUnwell)
   if (inDoubt.length > 0) return { cause: 'doubt', suspects: inDoubt }
 
-  const tried = programs.filter(({ isTried }) => isTried)
+  const tried = programs.filter(({ habit }) => habit !== undefined)
   const short = beyondTolerance(tried, rules, ({ state }) => state !== 'runs' && state !== 'pausing')
   const unconfirmed = inState(all, 'late', 'unready', 'awaited').filter(({ process }) => process.values !== 'applied')
   const suspects = [...new Set([...unconfirmed, ...short])]

@@ -11,9 +11,6 @@ const shortLifeMs = 60_000
 /** A crash that is this much older than the write says nothing about the values before it. */
 const recentMs = 15 * 60_000
 
-/** After this time, the rosters can lack the processes from the time of the write. */
-const rememberedMs = 30 * 60_000
-
 /** After the write, this time is enough for a new or unwell process to show whether it accepts the values. */
 const reactionMs = 10_000
 
@@ -33,17 +30,15 @@ export interface Standing {
   process: Process
   wasUnwell: boolean
   /** The place has had the values for long enough. */
-  isProven: boolean
+  isProven?: boolean
 }
 
 export interface Program {
   standings: Standing[]
-  /** The program ran at the time of the write. */
-  isTried: boolean
   /** The number of places that were unwell, if they were the majority and one of them is well since the write. */
   repaired: number
-  /** Undefined if nothing ended before the write. */
-  habit: Habit | undefined
+  /** Absent unless the program ran at the time of the write. */
+  habit?: Habit
 }
 
 type Usual = Pick<Habit, 'lifeMs' | 'saysGoodbye'>
@@ -59,18 +54,13 @@ export function examineJob (runs: Process[], { writtenAt }: Facts): Program {
   const results = runs.filter(({ end, values }) => end?.how === 'left' || end?.how === 'failed' || values === 'rejected')
     .sort((a, b) => a.reportedAt - b.reportedAt)
   const wasFailing = results.findLast(({ reportedAt }) => reportedAt < writtenAt)?.rejected !== undefined
-  const failed = results.slice(-1).filter(({ values }) => values === 'rejected' && !wasFailing)
-  const standings = failed.map((process): Standing => ({ state: 'rejects', process, wasUnwell: false, isProven: false }))
-  return { standings, isTried: false, repaired: 0, habit: undefined }
+  const last = results.at(-1)
+  const hasFailed = last?.values === 'rejected' && !wasFailing
+  return { standings: hasFailed ? [{ state: 'rejects', process: last, wasUnwell: false }] : [], repaired: 0 }
 }
 
 export function isCrash ({ startedAt, end }: Process): boolean {
   return end?.how === 'lost' && (end.reason !== undefined || end.at - startedAt < shortLifeMs)
-}
-
-export function hasEndedBefore ({ end }: Process, writtenAt: number): boolean {
-  if (end === undefined || end.how === 'missing') return false
-  return end.at <= writtenAt - (end.how === 'lost' ? skewMs : 0)
 }
 
 class Examination {
@@ -92,8 +82,8 @@ class Examination {
     this.#given = rules.habits?.find(({ program }) => program === processes[0]!.program)
     this.#usual = this.#given ?? this.#usualOfProgram()
     this.#hasRunner = processes.some(({ end, values }) => end === undefined && values === 'applied')
-    this.#isTried = this.#given !== undefined || processes.some((process) => (
-      this.#wasInTouch(process) && (process.startedAt <= facts.writtenAt || this.#lifeOf(process) > rememberedMs)))
+    this.#isTried = this.#given !== undefined ||
+      processes.some((process) => process.startedAt <= facts.writtenAt && this.#wasInTouch(process))
   }
 
   result (): Program {
@@ -107,14 +97,8 @@ class Examination {
     const present = standings.filter(({ state, wasUnwell }) => state !== 'gone' || wasUnwell)
     const isRepaired = 2 * unwell.length > present.length &&
       this.#places.some((place) => this.#wasUnwell(place) && this.#isSettled(place, Infinity))
-    const hasHabit = this.#isTried && (this.#usual.lifeMs !== undefined || unwell.length > 0)
-    const habit = { program: this.#places[0]![0]!.program, ...this.#usual, unwell: unwell.length }
-    return {
-      standings,
-      isTried: this.#isTried,
-      repaired: isRepaired ? unwell.length : 0,
-      habit: this.#given ?? (hasHabit ? habit : undefined),
-    }
+    const habit = this.#given ?? { program: this.#places[0]![0]!.program, ...this.#usual, unwell: unwell.length }
+    return { standings, repaired: isRepaired ? unwell.length : 0, ...this.#isTried && { habit } }
   }
 
   /** Returns null for a place that says nothing, such as one that was given up before the write. */
@@ -125,18 +109,19 @@ class Examination {
     const wasUnwell = this.#wasUnwell(place)
     const ownState = this.#stateOf(place)
     // A pipeline that runs again must not succeed because its first attempt has already written the values.
-    const isStillUnwell = (last.rejected !== undefined && last.end === undefined) || ownState === 'loops' || ownState === 'unready'
-    const isExcused = wasUnwell && isStrict !== true && !(isRepeat && isStillUnwell)
-    const witnesses = isRepeat ? [last].filter(({ end }) => end === undefined || end.how === 'failed') : place
+    const isStillUnwell = (last.rejected && !last.end) || ownState === 'loops' || ownState === 'unready'
+    const isExcused = wasUnwell && !isStrict && !(isRepeat && isStillUnwell)
+    const witnesses = isRepeat ? [last].filter(({ end }) => !end || end.how === 'failed') : place
     const rejecting = witnesses.findLast(({ values }) => values === 'rejected')
-    if (rejecting !== undefined && !(isExcused && this.#hasRunner)) {
-      return { state: 'rejects', process: rejecting, wasUnwell, isProven: false }
-    }
+    if (rejecting && !(isExcused && this.#hasRunner)) return { state: 'rejects', process: rejecting, wasUnwell }
+    const lost = place.find((each) => this.#wasLostSince(each))
+    if (isStrict && lost && ownState !== 'loops') return { state: 'lost', process: lost, wasUnwell }
+
     const state = isExcused ? this.#stateOfUnwell(place) : ownState
     const hasLastReport = bakeMs === 0 || last.reportedAt >= now - (watchedMs - bakeMs)
     const isProven = hasLastReport && (state === 'pausing' || (state === 'runs' && this.#isSettled(place, bakeMs)))
     const crashed = state === 'loops' ? place.findLast(({ end }) => end?.reason !== undefined) : undefined
-    return state === null ? null : { state, process: crashed ?? last, wasUnwell, isProven }
+    return state && { state, process: crashed ?? last, wasUnwell, isProven }
   }
 
   #stateOf (place: Place): State | null {
@@ -161,8 +146,11 @@ class Examination {
     const { now, writtenAt } = this.#facts
     if (values === 'skipped' || (values === 'superseded' && this.#rules.bakeMs > 0)) return 'replaced'
     const hasConfirmed = values === 'applied' || values === 'superseded'
-    // A process that has never been ready with the values has had its own timeout.
-    if (probe?.state === 'unready') return !hasConfirmed || now - probe.unreadyAt >= absentMs ? 'unready' : 'starting'
+    if (probe?.state === 'unready') {
+      const hasRelapsed = probe.recoveredAt > Math.max(writtenAt, probe.unreadyAt - shortLifeMs)
+      // A process that has never been ready with the values has had its own timeout.
+      return !hasConfirmed || hasRelapsed || now - probe.unreadyAt >= absentMs ? 'unready' : 'starting'
+    }
     if (hasConfirmed) return probe?.state === 'starting' ? 'starting' : 'runs'
     // In a large program, some process is always starting.
     return values === 'late' && startedAt > writtenAt + reactionMs ? 'starting' : 'late'
@@ -179,12 +167,12 @@ class Examination {
   }
 
   #absenceOf (process: Process): State {
-    const { now, writtenAt } = this.#facts
+    const { now } = this.#facts
     const { how, quietSince, awaitedUntil } = process.end!
     if (now < awaitedUntil) return 'awaited'
     if (how === 'missing') return 'missing'
     if (now - quietSince < absentMs) return 'absent'
-    return hasEndedBefore(process, writtenAt) ? 'gone' : 'lost'
+    return this.#hasEndedBefore(process) ? 'gone' : 'lost'
   }
 
   /** Returns the places of a program that has left as a whole, without a request, and not as before the write. */
@@ -193,7 +181,7 @@ class Examination {
     const left = standings.filter(({ state, process }) => state === 'left' && !process.end!.isRequested)
     const isUnusual = this.#usual.lifeMs === undefined && (left.length > 1 || left[0]?.process.values !== 'applied')
     const wasRefilled = (place: Place): boolean => place.slice(0, -1).some((process, at) => (
-      hasEndedBefore(process, this.#facts.writtenAt) && this.#pauseAfter(process, place[at + 1]) < reactionMs))
+      this.#hasEndedBefore(process) && this.#pauseAfter(process, place[at + 1]) < reactionMs))
     return isUnusual || this.#places.some(wasRefilled) ? left : []
   }
 
@@ -202,7 +190,7 @@ class Examination {
     const atWrite = place.findLast(({ startedAt }) => startedAt <= writtenAt)
     if (atWrite === undefined) return false
     if (atWrite.wasUnwell) return true
-    const at = place.findLastIndex((process) => hasEndedBefore(process, writtenAt))
+    const at = place.findLastIndex((process) => this.#hasEndedBefore(process))
     const previous = place[at]
     const hasCrashedTwice = previous?.end!.how === 'lost' && at > 0 && place[at - 1]!.end!.how !== 'left'
     if (!hasCrashedTwice || !this.#isRecent(previous)) return false
@@ -230,11 +218,9 @@ class Examination {
     // Only a successor proves that a silent process has ended.
     const ended = place.filter(({ end }, at) => (
       end !== undefined && (at < place.length - 1 || end.how === 'left' || end.reason !== undefined)))
-    if (ended.length === 0) return []
-    const own = this.#usualOf(place)
-    const { lifeMs = Infinity, saysGoodbye = false } = own.lifeMs === undefined ? this.#usual : own
+    const { lifeMs = Infinity, saysGoodbye = false } = { ...this.#usual, ...this.#usualOf(place) }
     const isOrdinary = (process: Process): boolean => {
-      if (hasEndedBefore(process, this.#facts.writtenAt) || process.failedLater === true) return true
+      if (this.#hasEndedBefore(process) || process.failedLater === true) return true
       if (process.end!.how === 'missing' || this.#handedOver.has(process)) return true
       const hasLeft = process.end!.how === 'left'
       if (hasLeft && !this.#isTried) return true
@@ -243,8 +229,18 @@ class Examination {
     return ended.slice(ended.findLastIndex(isOrdinary) + 1)
   }
 
+  /** The median of the places that were in use at the write, or else of all. */
+  #usualOfProgram (): Usual {
+    const { writtenAt } = this.#facts
+    const earlier = this.#places.filter((place) => place[0]!.startedAt <= writtenAt)
+    const inUse = earlier.filter((place) => place.some((each) => each.startedAt <= writtenAt && this.#wasInTouch(each)))
+    const lifeOf = ({ lifeMs = Number.MAX_SAFE_INTEGER }: Usual): number => lifeMs
+    const all = (inUse.length > 0 ? inUse : earlier).map((place) => this.#usualOf(place))
+    return all.sort((a, b) => lifeOf(a) - lifeOf(b))[all.length >> 1] ?? {}
+  }
+
   #usualOf (place: Place): Usual {
-    const ended = place.filter((process) => hasEndedBefore(process, this.#facts.writtenAt))
+    const ended = place.filter((process) => this.#hasEndedBefore(process))
     if (ended.length === 0) return {}
     const meanMs = ended.reduce((sum, process) => sum + this.#lifeOf(process), 0) / ended.length
     const next = place[ended.length]
@@ -253,23 +249,22 @@ class Examination {
     return { lifeMs: Math.round(Math.max(meanMs, ageMs)), saysGoodbye: 2 * goodbyes >= ended.length }
   }
 
-  /** The median of the places that were in use at the write, or else of all. */
-  #usualOfProgram (): Usual {
-    const earlier = this.#places.filter((place) => place[0]!.startedAt <= this.#facts.writtenAt)
-    const inUse = earlier.filter((place) => place.some((process) => (
-      process.startedAt <= this.#facts.writtenAt && this.#wasInTouch(process))))
-    const lifeOf = ({ lifeMs = Number.MAX_SAFE_INTEGER }: Usual): number => lifeMs
-    const all = (inUse.length > 0 ? inUse : earlier).map((place) => this.#usualOf(place))
-    return all.sort((a, b) => lifeOf(a) - lifeOf(b))[all.length >> 1] ?? {}
-  }
-
   #pauseAfter (process: Process, next: Process | undefined): number {
     return (next?.startedAt ?? this.#facts.writtenAt) - process.end!.at
   }
 
+  #hasEndedBefore ({ end }: Process): boolean {
+    if (end === undefined || end.how === 'missing') return false
+    return end.at <= this.#facts.writtenAt - (end.how === 'lost' ? skewMs : 0)
+  }
+
+  #wasLostSince (process: Process): boolean {
+    return process.end?.how === 'lost' && process.end.awaitedUntil <= this.#facts.now && !this.#hasEndedBefore(process)
+  }
+
   /** Returns false if it was known at the time of the write that the process had ended. */
   #wasInTouch (process: Process): boolean {
-    return !hasEndedBefore(process, this.#facts.writtenAt) || process.end!.awaitedUntil > this.#facts.writtenAt
+    return !this.#hasEndedBefore(process) || process.end!.awaitedUntil > this.#facts.writtenAt
   }
 
   #isRecent ({ end }: Process): boolean {

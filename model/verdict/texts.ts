@@ -1,8 +1,8 @@
 /* The words of a verdict. They contain names that readers have chosen. */
 import { count } from '../../lib/amounts.ts'
-import { readinessText } from '../consumer.ts'
+import { readinessText, rejectionText } from '../consumer.ts'
 import type { Standing, State } from './program.ts'
-import type { Findings, Process } from './types.ts'
+import type { Findings } from './types.ts'
 
 const findingsMax = 20
 const namesMax = 3
@@ -56,11 +56,6 @@ export function findingsOf (standings: Standing[]): Findings {
     return { tenant, name, instance, problem: problemOf(each) }
   })
   return { count: standings.length, instances }
-}
-
-export function rejectionText ({ revision, reason, trial }: NonNullable<Process['rejected']>, hasFailed: boolean): string {
-  if (trial !== undefined) return `${hasFailed ? 'has ended with' : 'rejects'} the trial: ${reason}`
-  return `${hasFailed ? 'failed with' : 'rejects'} revision ${revision}: ${reason}`
 }
 
 function problemOf ({ state, process: { end, probe, rejected, revision, revoked, values } }: Standing): string {

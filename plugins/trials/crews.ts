@@ -47,7 +47,7 @@ export interface Crew {
   isAwaited: boolean
   /** A quarter of the processes without the trial have crashed or been unready since its start. */
   isDisturbed: boolean
-  /** No process runs, and some without the trial have said goodbye since its start. */
+  /** No process runs, and the trial cannot be the cause of the goodbyes. */
   isScaledToZero: boolean
   /** Has `lifeMs` and `saysGoodbye` only if the processes usually end by themselves. */
   habit: Omit<Habit, 'program'>
@@ -113,7 +113,6 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
 
   const habit = habitOf(members, examined, startedAt, now)
   const others = control.filter(({ sentTrial }) => sentTrial === undefined)
-  const hasLeft = ({ end }: Member): boolean => end?.how === 'left' && end.at > startedAt
   const mayRecover = ({ probe }: Member): boolean => (
     probe?.state === 'unready' && probe.unreadyAt > now - stuckMs)
   const isReconnecting = running.length === 0 && expectsReturn(examined, now)
@@ -127,7 +126,7 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
     untried,
     isAwaited: isReconnecting || (fit.length === 0 && running.some(mayRecover)),
     isDisturbed: hasFailures(others, startedAt, habit),
-    isScaledToZero: running.length === 0 && others.some(hasLeft),
+    isScaledToZero: running.length === 0 && haveLeftTogether(members, startedAt),
     habit,
   }
 }
@@ -208,6 +207,16 @@ function hasFailures (members: Member[], since: number, { lifeMs }: Crew['habit'
   const failures = members.filter(hasFailed).length
   const well = members.filter((member) => member.end === undefined && !hasFailed(member)).length
   return failures > 0 && 4 * failures >= well
+}
+
+/** Returns true if processes have left without the trial, or together after unequal times in it. */
+function haveLeftTogether (members: Member[], since: number): boolean {
+  const left = members.filter(({ end }) => end?.how === 'left' && end.at > since)
+  if (left.some(({ trialAt }) => trialAt === undefined)) return true
+  const lastAt = left.reduce((last, { end }) => Math.max(last, end!.at), since)
+  const last = left.filter(({ end }) => end!.at > lastAt - absentMs)
+  const triedMs = last.map(({ end, trialAt }) => end!.at - trialAt!).sort((a, b) => a - b)
+  return triedMs.length > 1 && triedMs.at(-1)! - triedMs[0]! > absentMs
 }
 
 /** Examines a program as for a write at `writtenAt`. Returns null if no process had ended then. */

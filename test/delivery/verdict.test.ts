@@ -210,6 +210,8 @@ test('demands a minute of readiness after a recovery', async (t) => {
   const recovered = [running(-day, probed('ready', 40, 50))]
   t.equal(verdictAt(109, recovered, bake).cause, 'baking')
   t.equal(verdictAt(110, recovered, bake).result, 'good')
+  t.equal(verdictAt(101, [running(-day, probed('unready', 100, 50))], bake).cause, 'unready', 'a relapse within this minute')
+  t.equal(verdictAt(121, [running(-day, probed('unready', 120, 50))], bake).result, 'unknown')
 })
 
 test('counts an instance that was unready before the write only if it recovers', async (t) => {

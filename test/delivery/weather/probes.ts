@@ -28,7 +28,8 @@ const weathers: Record<string, (service: Service, all: Service[]) => void> = {
     for (const instance of random.shuffled([...instances]).slice(0, instances.size >> 1)) instance.stop()
   },
   'scale-up' (service) {
-    for (let count = Math.ceil(service.instances.size / 2); count > 0; count--) service.add(service.random.below(10_000))
+    const { instances, random } = service
+    for (let count = Math.ceil(instances.size / 2); count > 0; count--) service.add(random.below(10_000))
   },
   'scale to zero': (_, [, workers]) => workers!.scaleToZero(),
   'crashed canary' ({ instances }) {
@@ -48,7 +49,9 @@ const weathers: Record<string, (service: Service, all: Service[]) => void> = {
  * @param size of the largest program. The others have four instances, and one.
  * @param harms the change has one of these effects on one of the programs
  */
-export async function runProbedRollout (seed: number, size: number, harms: readonly ServiceHarm[] = []): Promise<ProbedResult> {
+export async function runProbedRollout (
+  seed: number, size: number, harms: readonly ServiceHarm[] = []
+): Promise<ProbedResult> {
   const random = new Random(seed * 7919 + size)
   const cluster = new Cluster()
   const { clock } = cluster

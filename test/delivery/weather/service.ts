@@ -34,7 +34,7 @@ export class Service {
   readonly instances = new Set<Instance>()
   harm: { kind: ServiceHarm, afterMs: number } | undefined
   isDatabaseUp = true
-  /** The most instances that did not serve at one time because of the change or of a restart for it. */
+  /** The most instances that were down together because of the change, or of a restart for it. */
   downMax = 0
   started = 0
   /** The crashes with the change whose successors do not serve yet. */
