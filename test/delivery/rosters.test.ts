@@ -202,3 +202,25 @@ test('knows the trial of a process after moves between nodes', async (t) => {
   endOnB(true)
   t.strictSame(await seen(), ['4.11', now()], 'after a return to the first node')
 })
+
+test('keeps the time since which a process is unready when it moves to another node', async (t) => {
+  const { clock, now, rosters, recorder, report } = setUp()
+  const other = new Recorder(rosters, { id: 'second', node: 'b', bornAt: now(), lacksPast: false }, now)
+  const reportAt = (at: number, node: Recorder, state: 'ready' | 'unready') => {
+    clock.now = at
+    node.report({
+      name: 'web', instance: 'a', streamKey: 'a', tenants: [1], revision: 1, inherit: false, intervalSeconds: 5, readiness: { state },
+    }, 'fleet', () => true)
+  }
+  const probe = async () => {
+    const attendance = new Attendance(rosters, new Set([recorder.roster, other.roster]), () => true, now())
+    return (await attendance.list(() => true)).find(({ key }) => key === 'a')!.probe
+  }
+  report('without a probe')
+  reportAt(1_001_000, recorder, 'unready')
+  reportAt(1_002_000, other, 'unready')
+  t.strictSame(await probe(), { state: 'unready', unreadyAt: 1_001_000, recoveredAt: -Infinity })
+  reportAt(1_003_000, other, 'ready')
+  reportAt(1_004_000, other, 'unready')
+  t.strictSame(await probe(), { state: 'unready', unreadyAt: 1_004_000, recoveredAt: 1_003_000 }, 'the first node is outdated')
+})

@@ -32,6 +32,8 @@ export class Instance {
   readonly revisions: Array<{ revision: number, trial: any }> = []
   revision = 0
   isRunning = true
+  /** Further fields of each report. */
+  facts = {}
   readonly #node: TestNode
   readonly #id = randomUUID()
   #applied: string | undefined
@@ -65,7 +67,7 @@ export class Instance {
   report (fields = {}): Promise<unknown> {
     const { tenant, name = 'web', inherit = true } = this.options
     const state = { revision: this.revision, trial: this.#applied, rejected: this.#rejected }
-    const body = JSON.stringify({ name, instance: this.instance, inherit, intervalSeconds: 30, ...state, ...fields })
+    const body = JSON.stringify({ name, instance: this.instance, inherit, intervalSeconds: 30, ...state, ...this.facts, ...fields })
     const headers = { ...this.#headers, 'content-type': 'application/json' }
     const url = `${this.#node.url}/tenants/${encodeURIComponent(tenant)}/consumers`
     const send = () => fetch(url, { method: 'POST', headers, body }).then((response) => response.text(), () => {})

@@ -6,6 +6,8 @@ const withMove = (size: number): number => Math.min(size, Math.ceil(size / 20) +
 
 export const badKinds = {
   hang: { name: 'that hangs an instance', web: { harm: 'hang', harmAfterMs: 1000 }, exposedMax: withMove },
+  neverReady: { name: 'with which no probe passes', web: { harm: 'unready', warmUpMs: 0 }, exposedMax: () => 1 },
+  laterUnready: { name: 'that breaks the probe after it has passed', web: { harm: 'unready', harmAfterMs: 500, warmUpMs: 0 } },
   noRestart: { name: 'that crashes without a restart', web: { harm: 'crash', restartMs: Infinity }, exposedMax: withMove },
   lateRejection: {
     name: 'that only the newest instance rejects',

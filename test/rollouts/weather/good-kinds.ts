@@ -1,5 +1,6 @@
 /* Situations in which a good change must reach all instances. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { Consumer } from '../../../model/consumer.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import type { GoodKind } from './kind.ts'
 import type { Team } from './team.ts'
@@ -47,6 +48,27 @@ export const goodKinds = {
       return Promise.all(removed.map((slot) => slot.remove('SIGTERM')))
     },
   },
+  scaleToZero: {
+    name: 'if another program is scaled to zero',
+    sizes: [2],
+    isShared: true,
+    disturb: ({ services }) => Promise.all(services.get('api')!.map((slot) => slot.remove('SIGTERM'))),
+  },
+  outage: {
+    name: 'after all instances were unready for a moment',
+    sizes: [1, 3],
+    web: { warmUpMs: 0 },
+    async disturb (team) {
+      const switchDatabase = (): void => { for (const { current } of team.web) current!.child.kill('SIGUSR2') }
+      switchDatabase()
+      await waitFor(async () => {
+        const { consumers } = await team.site.read(`/tenants/${team.tenant}/consumers?descendants=true`)
+        return consumers.every(({ readiness }: Consumer) => readiness!.state === 'unready')
+      }, 'unready instances', 60)
+      switchDatabase()
+    },
+  },
+  slowStart: { name: 'to instances that need long to be ready', sizes: [3], web: { warmUpMs: 6000 } },
   recycledWorkers: {
     name: 'while workers are recycled',
     async prepare (team) {

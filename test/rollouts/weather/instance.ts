@@ -4,12 +4,14 @@ import { openReplica, type Replica, type Validate } from '../../../clients/node/
 
 export interface Behaviour {
   /** The reaction to the value `bad`, or to a missing value. By default, the process continues. */
-  harm?: 'reject' | 'throw' | 'crash' | 'hang' | 'exit'
+  harm?: 'reject' | 'throw' | 'crash' | 'hang' | 'exit' | 'unready'
   harmAfterMs?: number
   /** Replaces `harmAfterMs` if the first value of a process is harmful. */
   harmAtStartMs?: number
   /** The process ends after this time with any value. */
   life?: { ms: number, end: 'crash' | 'exit' }
+  /** The process has a probe, which passes this long after each value. SIGUSR2 switches its database off, or on. */
+  warmUpMs?: number
 }
 
 export interface Settings extends Behaviour {
@@ -25,10 +27,12 @@ export type Line = 'old' | 'new' | 'bad' | 'missing' | 'rejects' | 'hangs'
 
 const settings: Settings = JSON.parse(process.argv[2]!)
 const { url, tenant, tokenFile, folder, name, instance } = settings
-const { harm, harmAfterMs = 0, harmAtStartMs = harmAfterMs, life } = settings
+const { harm, harmAfterMs = 0, harmAtStartMs = harmAfterMs, life, warmUpMs } = settings
 
 let replica: Replica | undefined
 let harmTimer: NodeJS.Timeout | undefined
+let readyAt = Infinity
+let hasDatabase = true
 
 const actions = {
   crash: () => process.exit(1),
@@ -36,6 +40,7 @@ const actions = {
     await replica?.close()
     process.exit()
   },
+  unready: () => { readyAt = Infinity },
   hang: () => {
     print('hangs')
     process.kill(process.pid, 'SIGSTOP')
@@ -54,6 +59,7 @@ function modeOf (source: Replica | Parameters<Validate>[0]): Line {
 function apply (mode: Line, delayMs: number): void {
   print(mode)
   clearTimeout(harmTimer)
+  readyAt = performance.now() + (warmUpMs ?? 0)
   if (mode === 'old' || mode === 'new' || harm === undefined || harm === 'reject') return
   if (harm === 'throw') throw new Error('unsupported mode')
   if (delayMs === 0) actions[harm]()
@@ -69,7 +75,9 @@ const validate: Validate = (view) => {
 // Standard input keeps the process alive, and ends with the test.
 process.stdin.resume().on('end', actions.crash)
 process.once('SIGTERM', actions.exit)
-const consumer = { name, instance }
+process.on('SIGUSR2', () => { hasDatabase = !hasDatabase })
+const probe = { ready: () => hasDatabase && performance.now() >= readyAt, readyTimeoutMs: 20_000 }
+const consumer = { name, instance, ...warmUpMs !== undefined && probe }
 const opened = replica = await openReplica({ url, tenant, tokenFile, folder, validate, inherit: true, consumer })
 opened.on('change', ({ changes }) => {
   if (changes.some((change) => 'key' in change && change.key === 'MODE')) apply(modeOf(opened), harmAfterMs)
