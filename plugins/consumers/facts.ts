@@ -50,8 +50,13 @@ export async function processesOf (
       const values = await valuesOf(presence, survey, write)
       if (values === null) continue
       const { probe } = presence
-      const canBeStuck = values === 'late' && end === undefined && startedAt < writtenAt - stuckMs && probe?.state !== 'starting'
+      const isLate = values === 'late' && end === undefined
+      const canBeStuck = isLate && startedAt < writtenAt - stuckMs && probe?.state !== 'starting'
       const isStuck = canBeStuck && await survey.lacksChangeBefore(report, write.writtenAt - stuckMs)
+      // Its timeout can end after the write, although an earlier change has started it.
+      const wasNeverReady = isLate && probe?.state === 'unready' && await survey.lacksChangeBefore(report, Infinity)
+      const wasUnwell = isStuck || wasNeverReady || wasUnready(probe, writtenAt) ||
+        (!revoked && wasRejecting(presence, since))
       const hadTrial = sentTrial !== undefined
       const hasCrashed = end?.how === 'lost' && end.at < writtenAt
       processes.push({
@@ -67,7 +72,7 @@ export async function processesOf (
         probe: hadTrial ? undefined : probe,
         isJob: report.job,
         values,
-        wasUnwell: isStuck || wasUnready(probe, writtenAt) || (!revoked && wasRejecting(presence, since)),
+        wasUnwell,
         isOutdated: hasCrashed && (hadTrial || (since < until && await survey.lacksChangeBefore(report, Infinity))),
         failedLater: (end?.how === 'failed' && revision >= until && write.isLeased !== true) ||
           (hadTrial && end !== undefined && end.how !== 'missing' && end.at > writtenAt),

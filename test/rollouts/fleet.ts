@@ -66,8 +66,8 @@ export class Instance {
 
   report (fields = {}): Promise<unknown> {
     const { tenant, name = 'web', inherit = true } = this.options
-    const state = { revision: this.revision, trial: this.#applied, rejected: this.#rejected }
-    const body = JSON.stringify({ name, instance: this.instance, inherit, intervalSeconds: 30, ...state, ...this.facts, ...fields })
+    const state = { revision: this.revision, trial: this.#applied, rejected: this.#rejected, ...this.facts }
+    const body = JSON.stringify({ name, instance: this.instance, inherit, intervalSeconds: 30, ...state, ...fields })
     const headers = { ...this.#headers, 'content-type': 'application/json' }
     const url = `${this.#node.url}/tenants/${encodeURIComponent(tenant)}/consumers`
     const send = () => fetch(url, { method: 'POST', headers, body }).then((response) => response.text(), () => {})

@@ -57,7 +57,7 @@ t.test('gives the trial to the successor of a crashed canary, and aborts at its 
 
 t.test('picks a service that has run only for short times before', async (t) => {
   const fleet = await Fleet.create(t, node)
-  for (const _ of [1, 2]) await (await fleet.add(1))[0].leave()
+  for (let runs = 0; runs < 2; runs++) await (await fleet.add(1))[0].leave()
   const [running] = await fleet.add(1)
   t.equal(await canaryOf(fleet, await fleet.start()), running)
 })
@@ -75,4 +75,21 @@ t.test('undoes a last write with which a job fails', async (t) => {
   await fleet.write([fleet.put('OTHER', 1)])
   await runJob('second', (revision) => ({ failed: true, rejected: { revision, reason: 'exit code 1' } }))
   matches(t, await fleet.event(id, 'undone'), { reason: containing('report (second)') })
+})
+
+t.test('does not blame a write for the timeout that an earlier one has started', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const confirmed = await node.revision()
+  const verdictOf = async (until: number) => (
+    await node.post('/verdicts', { tenants: [fleet.tenant], since: until - 1, until })).body
+  const report = (readiness: object) => (
+    node.post(`/tenants/${fleet.tenant}/consumers`, { name: 'web', revision: confirmed, readiness }))
+  await report({ state: 'ready' })
+  const revisions = []
+  for (const key of ['MODE', 'OTHER']) {
+    revisions.push((await node.put(`/tenants/${fleet.tenant}/collections/env/keys/${key}`, { data: 1 })).body.revision)
+  }
+  await report(unready.readiness)
+  matches(t, await verdictOf(revisions[0]), { result: 'bad', cause: 'unready' })
+  matches(t, await verdictOf(revisions[1]), { result: 'unknown', keepsWrite: true })
 })
