@@ -42,7 +42,7 @@ test('ignores the settings and the profile of the user, and cleans up after SIGT
 })
 
 const interruptions = [
-  ['SIGINT', 'its node', / serve $/], ['SIGINT', 'the instances', /--instance/], ['SIGKILL', 'the services', /^\S+ service\.js $/],
+  ['SIGINT', 'its node', / serve $/], ['SIGINT', 'the instances', /--instance/], ['SIGKILL', 'the services', /^\S+ service\.js \d+ $/],
 ] as const
 
 for (const [signal, what, pattern] of interruptions) {

@@ -7,21 +7,25 @@ import { addConsole, openPage } from './page.ts'
 
 await addConsole()
 
-t.test('takes back the typo that the demo suggests, and delivers the good value', async (t) => {
+t.test('takes back the typos that the demo suggests, and delivers the good value', async (t) => {
   const demo = startDemo(t)
   const instructions = await demo.waitForOutput(/Ctrl-C.*\n\n/)
   const [, url = '', path] = /Open (\S+)\/#\/(\S+)/.exec(instructions)!
-  const [, typo = '', good = ''] = /the typo (\S+)\..*Then try (\S+),/s.exec(instructions)!
+  const [, typo = '', good = ''] = /the typo (\S+)\..*Then try the time zone (\S+),/s.exec(instructions)!
   const page = await openPage(t, url, path)
   const click = (name: string): Promise<void> => page.getByRole('button', { name, exact: true }).click()
   const story = (): string => demo.output.stdout.slice(instructions.length)
   const changewell = commandsOf(t, { url })
 
+  async function startRollout (value: string): Promise<void> {
+    await click('Edit')
+    await page.locator('textarea').fill(value)
+    await click('Preview')
+    await click('Start rollout')
+  }
+
   t.match(instructions, /Select Edit.*Select Preview and Start rollout/s)
-  await click('Edit')
-  await page.locator('textarea').fill(typo)
-  await click('Preview')
-  await click('Start rollout')
+  await startRollout(typo)
   const isBack = (): boolean => story().includes('takes the change back') && /crashes.*time zone UTC/s.test(story())
   await waitFor(isBack, 'the return', 60)
   t.match(story(), /1 has started.*"UTC" → "Europe\/Berln".*-\d +crashes: RangeError.*1 takes the change back/s)
@@ -29,6 +33,16 @@ t.test('takes back the typo that the demo suggests, and delivers the good value'
   const decision = page.getByRole('region', { name: 'Decision' })
   await decision.getByText('The change was taken back').waitFor()
   t.match(await decision.innerText(), /tried on some instances.*-\d\) in example\/production.*old values again/s)
+
+  const [, currencyPage = '', currency = ''] = /crashes nothing.*Open (\S+).*Replace EUR with (\S+)/s.exec(instructions)!
+  await page.goto(currencyPage)
+  await startRollout(currency)
+  await waitFor(() => /2 takes the change back.*currency EUR\n/s.test(story()), 'the second return', 90)
+  const second = story().slice(story().indexOf('2 has started'))
+  t.match(second, /with status 500.*2 takes the change back\n.*is not ready: status 500.*Invalid currency code/s)
+  t.notMatch(second, 'crashes')
+  t.equal((await changewell('get', 'example/production/env', 'CURRENCY')).stdout, '"EUR"\n')
+  await decision.getByText('is not ready: status 500').waitFor()
   await page.close()
 
   matches(t, await changewell('put', 'example/production/env', 'TIME_ZONE', '--text', good, '--wait', '60s'), { code: 0 })

@@ -1,4 +1,5 @@
 import { once } from 'node:events'
+import { createServer, type AddressInfo } from 'node:net'
 import { stdout } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Command } from 'commander'
@@ -10,6 +11,9 @@ import { Narrator } from './demo/narrator.ts'
 import { Sandbox } from './demo/sandbox.ts'
 
 const pollMs = 300
+
+/** Enough for the start of a service on a busy machine. A change that fails the probe stays for this time. */
+const readyTimeout = '6s'
 
 export default function demo (command: Command): void {
   command
@@ -53,10 +57,14 @@ async function play (sandbox: Sandbox, signal: AbortSignal): Promise<void> {
     await repeatUntil(() => call('GET', '/readyz').then(() => true, () => false))
     await createCompany(call)
     sandbox.write('service.js', serviceSource)
-    for (const { name, service, collection } of instances) {
+    const ports = await freePorts(instances.length)
+    for (const [at, { name, service, collection }] of instances.entries()) {
+      const port = String(ports[at])
+      const names = ['--url', url, '--name', service, '--instance', name, '--cache', name]
+      const probe = ['--ready', `http://127.0.0.1:${port}/`, '--ready-timeout', readyTimeout, '--report-output']
       // --restart is for a busy machine, where the service can crash after its start time.
-      const options = ['--url', url, '--name', service, '--instance', name, '--cache', name, '--restart']
-      sandbox.start(name, ['run', collection, ...options, '--', process.execPath, 'service.js'], {
+      const options = [...names, ...probe, '--restart']
+      sandbox.start(name, ['run', collection, ...options, '--', process.execPath, 'service.js', port], {
         onLine: (line) => narrator.hear(name, line),
       })
     }
@@ -82,6 +90,15 @@ function startNode (sandbox: Sandbox): Promise<string> {
     }
     sandbox.start('the node', ['serve'], { settings, onLine })
   })
+}
+
+/** A probe needs the port before its service starts, and the port must stay the same after a restart. */
+async function freePorts (count: number): Promise<number[]> {
+  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'))
+  await Promise.all(servers.map((server) => once(server, 'listening')))
+  const ports = servers.map((server) => (server.address() as AddressInfo).port)
+  await Promise.all(servers.map((server) => once(server.close(), 'close')))
+  return ports
 }
 
 async function areAllRunning (call: Call): Promise<boolean> {

@@ -16,12 +16,28 @@ const services = {
 export const instances = Object.keys(services).flatMap((service) => [1, 2].map((number) => (
   { name: `${service}-${number}`, service, collection: `${production}/${service}/env` })))
 
-/** An ordinary program, which knows nothing of Changewell. It crashes with an unknown time zone. */
+/**
+ * An ordinary program, which knows nothing of Changewell. It crashes with an unknown time zone. With an invalid
+ * currency, it keeps running and fails each request. Its argument is its port.
+ */
 export const serviceSource = `
 process.on('uncaughtExceptionMonitor', (error) => console.log('crashes: ' + error))
-const clock = new Intl.DateTimeFormat('en', { timeZone: process.env.TIME_ZONE })
-console.log('runs in the time zone ' + clock.resolvedOptions().timeZone)
-setInterval(() => {}, 60000)
+const { TIME_ZONE: timeZone, CURRENCY: currency } = process.env
+const clock = new Intl.DateTimeFormat('en', { timeZone })
+let hasFailed = false
+
+require('node:http').createServer((request, response) => {
+  try {
+    response.end(new Intl.NumberFormat('en', { style: 'currency', currency }).format(42))
+  } catch (error) {
+    response.writeHead(500).end()
+    console.error(String(error))
+    if (!hasFailed) console.log('keeps running, but answers with status 500')
+    hasFailed = true
+  }
+}).listen(process.argv[2], '127.0.0.1', () => {
+  console.log('runs in the time zone ' + clock.resolvedOptions().timeZone + ' with the currency ' + currency)
+})
 `
 
 export async function createCompany (call: Call): Promise<void> {
@@ -44,18 +60,23 @@ function creationOf (tenant: string, values: object): object[] {
 }
 
 export function introduction (url: string): string {
+  const pageOf = (key: string): string => `${url}/#/data/${encodeURIComponent(production)}/env/${key}`
   return `
 Console: ${url}/
 
 All data is an example. ${instances.length} real processes run these services: ${Object.keys(services).join(', ')}.
-They inherit their time zone from ${production}, and a few of them try each change first.
+They inherit their time zone and currency from ${production}, and a few of them try each change first.
 
 Make a mistake:
-  1. Open ${url}/#/data/${encodeURIComponent(production)}/env/TIME_ZONE
+  1. Open ${pageOf('TIME_ZONE')}
   2. Select Edit, and replace UTC with the typo Europe/Berln. It crashes every service that gets it.
   3. Select Preview and Start rollout, and watch this terminal.
 
-Then try Europe/Berlin, which reaches all instances. Ctrl-C stops the demo and deletes its data.
+Make a mistake that crashes nothing:
+  4. Open ${pageOf('CURRENCY')}
+  5. Replace EUR with EURO in the same way. The services then answer with status 500, and their probe notices it.
+
+Then try the time zone Europe/Berlin, which reaches all instances. Ctrl-C stops the demo and deletes its data.
 
 `
 }
