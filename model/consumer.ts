@@ -27,6 +27,8 @@ export interface Probe extends Readiness {
 /** A signal from outside has ended the process, or the program has ended by itself after a good start. */
 export const endCauses = ['request', 'program'] as const
 
+export type EndCause = typeof endCauses[number]
+
 export interface ConsumerReport {
   name: string
   /** Distinguishes the processes of one program. */

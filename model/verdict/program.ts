@@ -136,7 +136,8 @@ class Examination {
     if (!this.#isTried) return last.values === 'doubt' ? 'late' : null
     // Two short lives are a crash loop whose supervisor pauses.
     const shortLives = earlyEnds.filter((process) => this.#timeWithValues(process) < shortLifeMs)
-    if (last.end.how !== 'left' || shortLives.length > 1) return this.#absenceOf(last)
+    const isUnusualExit = last.end.by === 'program' && earlyEnds.length > 0
+    if (last.end.how !== 'left' || isUnusualExit || shortLives.length > 1) return this.#absenceOf(last)
     // A supervisor may be about to restart a program that has said goodbye in its handler for fatal errors.
     if (this.#facts.now - last.end.at >= Math.min(absentMs, this.#rules.bakeMs)) return 'left'
     return earlyEnds.length === 0 ? 'pausing' : 'absent'
@@ -178,7 +179,7 @@ class Examination {
   /** Returns the places of a program that has left as a whole, without a request, and not as before the write. */
   #vanishedOf (standings: Standing[]): Standing[] {
     if (standings.some(({ state }) => state !== 'left' && state !== 'gone')) return []
-    const left = standings.filter(({ state, process }) => state === 'left' && !process.end!.isRequested)
+    const left = standings.filter(({ state, process }) => state === 'left' && process.end!.by !== 'request')
     const isUnusual = this.#usual.lifeMs === undefined && (left.length > 1 || left[0]?.process.values !== 'applied')
     const wasRefilled = (place: Place): boolean => place.slice(0, -1).some((process, at) => (
       this.#hasEndedBefore(process) && this.#pauseAfter(process, place[at + 1]) < reactionMs))

@@ -1,5 +1,5 @@
 /* The input and the result of `judge`. Times are in milliseconds, on any one clock. */
-import type { Probe } from '../consumer.ts'
+import type { EndCause, Probe } from '../consumer.ts'
 
 export interface Instance {
   /** The name of the tenant. */
@@ -16,8 +16,8 @@ export interface End {
   quietSince: number
   /** Until this time, the process is probably reconnecting. */
   awaitedUntil: number
-  /** With `left`: the process was asked to stop. */
-  isRequested?: boolean
+  /** With `left`, if the process knows the cause. */
+  by?: EndCause | undefined
   /** With `lost`: the process has reported its crash, and does not blame the values. */
   reason?: string
 }

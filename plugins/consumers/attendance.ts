@@ -194,7 +194,7 @@ function endAt (how: End['how'], at: number): End {
 
 /** A crash rejects nothing, so its reason moves from the report to the end. */
 function reportedEndOf (report: Report, at: number): Pick<Presence, 'report' | 'end'> {
-  if (!report.failed) return { report, end: { ...endAt('left', at), isRequested: report.endedBy === 'request' } }
+  if (!report.failed) return { report, end: { ...endAt('left', at), by: report.endedBy } }
   if (report.endedBy !== 'program' || report.job) return { report, end: endAt('failed', at) }
   const { rejected, firstRejected, ...rest } = report
   const { revision, reason, trial } = rejected!

@@ -1,4 +1,4 @@
-import type { ConsumerReport, endCauses } from '../../model/consumer.ts'
+import type { ConsumerReport, EndCause } from '../../model/consumer.ts'
 import { refusedParts } from '../../model/trial.ts'
 import { Problem } from '../../model/problem.ts'
 import { GroupSizes } from './group-sizes.ts'
@@ -16,7 +16,7 @@ export interface Report extends ConsumerReport {
   /** The consumer has ended because of an error. `rejected` has the reason. */
   failed?: true
   /** Only with `stopped`. */
-  endedBy?: typeof endCauses[number]
+  endedBy?: EndCause
   /** The time until the next report. */
   intervalSeconds: number
   /** The first revision that the consumer has rejected since it applied `revision`. */

@@ -82,9 +82,9 @@ export function showsHarm (crew: Crew, now: number): boolean {
   return lost.length > 1 || lost.some(hasCrashed)
 }
 
-/** Returns true if the process of a place has said goodbye. */
+/** Returns true if the process of a place has said goodbye, but its program has not exited. */
 export function hasLeft ({ unit }: TrialPlace): boolean {
-  return unit?.head.end?.how === 'left'
+  return unit?.head.end?.how === 'left' && unit.head.end.by !== 'program'
 }
 
 /** Returns true if the process of a place is known to have ended. */

@@ -192,7 +192,7 @@ export class TrialView {
           ...member,
           program,
           owner: '',
-          end: isScaledToZero && member.end ? { ...member.end, isRequested: true } : member.end,
+          end: isScaledToZero && member.end ? { ...member.end, by: 'request' } : member.end,
           startedAt: this.#startInPlace(member, pickedAt, at === 0),
           wasUnwell: false,
           values: this.#valuesOf(member),
@@ -268,12 +268,12 @@ function hasPlaces ({ places }: Crew): boolean {
 
 /** Returns true if the canaries of a crew have said goodbye for a cause other than the values. */
 function hasEndedNormally ({ places, free, habit, isScaledToZero }: Crew): boolean {
-  if (!places.every(hasLeft)) return false
+  if (places.some(({ unit }) => unit?.head.end!.how !== 'left')) return false
   if (isScaledToZero || habit.saysGoodbye === true) return true
   return places.every(({ unit }) => {
     const { end, trial } = unit!.head
     // If others stay, only a request explains why a canary has left.
-    return trial !== undefined && (end!.isRequested === true || free.length === 0)
+    return trial !== undefined && (end!.by === 'request' || free.length === 0)
   })
 }
 

@@ -1,5 +1,5 @@
 import { test } from 'tap'
-import type { Probe } from '../../model/consumer.ts'
+import type { EndCause, Probe } from '../../model/consumer.ts'
 import { judge } from '../../model/verdict/judge.ts'
 import type { End, Process, Rules } from '../../model/verdict/types.ts'
 import { matches } from '../support/matches.ts'
@@ -22,10 +22,12 @@ function ended (how: End['how'], from: number, to: number, fields: Fields = {}):
   return running(from, { end, reportedAt: at, values: to > 0 ? 'applied' : 'late', ...fields })
 }
 
-function requested (from: number, to: number): Process {
+function left (by: EndCause, from: number, to: number): Process {
   const process = ended('left', from, to)
-  return { ...process, end: { ...process.end!, isRequested: true } }
+  return { ...process, end: { ...process.end!, by } }
 }
+
+const requested = (from: number, to: number): Process => left('request', from, to)
 
 function crashed (from: number, to: number): Process {
   const process = ended('lost', from, to)
@@ -232,6 +234,11 @@ test('tolerates one reported crash, but no second one and no empty place', async
   matches(t, verdictAt(35, [running(), crashed(-day, 5)], bake), {
     result: 'bad', suspects: { instances: [{ problem: 'has crashed: exit code 1' }] },
   })
+})
+
+test('fails a program that exits by itself and stays away, unless it did so before the write', async (t) => {
+  t.equal(verdictAt(60, [running(), left('program', -day, 5)], bake).cause, 'vanished')
+  t.equal(verdictAt(60, [running(-day, { program: 'other' }), left('program', -400, -380), left('program', -15, 5)], bake).result, 'good')
 })
 
 test('finds a crash loop whose ends were requested, as by a liveness probe', async (t) => {
