@@ -1,7 +1,9 @@
 package io.changewell.spring;
 
+import static io.changewell.spring.Reflection.call;
+import static io.changewell.spring.Reflection.methodsOf;
+
 import java.lang.reflect.Method;
-import java.util.stream.Stream;
 import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
@@ -18,20 +20,8 @@ record Bootstrap(Object context) {
     }
 
     <T> void register(Class<T> type, T instance) {
-        Class<?> supplier = methodOf(context, "register", 2).getParameterTypes()[1];
+        Class<?> supplier = methodsOf(context, "register").findFirst().orElseThrow().getParameterTypes()[1];
         Method of = ClassUtils.getStaticMethod(supplier, "of", Object.class);
         call(context, "register", type, ReflectionUtils.invokeMethod(of, null, instance));
-    }
-
-    private static Object call(Object target, String name, Object... arguments) {
-        return ReflectionUtils.invokeMethod(methodOf(target, name, arguments.length), target, arguments);
-    }
-
-    private static Method methodOf(Object target, String name, int parameterCount) {
-        Method method = Stream.of(target.getClass().getMethods())
-            .filter(each -> each.getName().equals(name) && each.getParameterCount() == parameterCount)
-            .findFirst().orElseThrow();
-        ReflectionUtils.makeAccessible(method);
-        return method;
     }
 }

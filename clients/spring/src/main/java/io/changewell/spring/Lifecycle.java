@@ -2,6 +2,7 @@ package io.changewell.spring;
 
 import io.changewell.client.Decrypter;
 import org.apache.commons.logging.Log;
+import org.springframework.boot.ExitCodeEvent;
 import org.springframework.boot.availability.AvailabilityChangeEvent;
 import org.springframework.boot.availability.LivenessState;
 import org.springframework.boot.context.event.ApplicationEnvironmentPreparedEvent;
@@ -49,6 +50,7 @@ final class Lifecycle implements ApplicationListener<ApplicationEvent> {
             subscription.location.checkSettings(Binder.get(prepared.getEnvironment()));
         } else if (event instanceof ApplicationPreparedEvent prepared) context = prepared.getApplicationContext();
         else if (event instanceof ApplicationFailedEvent failed) subscription.failed(failed.getException());
+        else if (event instanceof ExitCodeEvent exit && hasStarted) subscription.exits(exit.getExitCode());
         // This event follows when all listeners have accepted the start.
         else if (event instanceof AvailabilityChangeEvent<?> change && change.getState() == LivenessState.CORRECT) {
             if (hasStarted) return;

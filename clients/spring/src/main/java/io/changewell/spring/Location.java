@@ -39,8 +39,12 @@ final class Location extends ConfigDataResource {
         settings = binder.bindOrCreate("changewell", Settings.class);
     }
 
-    ReplicaBuilder builder() {
-        return settings.builder(application, tenant).consumerCollections(collection).folder(folder());
+    ReplicaBuilder builder(HealthProbe probe) {
+        return settings.builder(application, tenant, probe).consumerCollections(collection).folder(folder());
+    }
+
+    boolean isJob() {
+        return settings.job();
     }
 
     boolean isOff() {

@@ -16,9 +16,10 @@ record Settings(
         String token, String tokenFile, String user, String ca, String cert, String key,
         String callCa, String callCert, String callKey, String rings, String instance, String cache,
         @DefaultValue("3s") Duration waitForCurrent, @DefaultValue List<String> allowExpressions,
-        @DefaultValue List<String> allowOverrides) {
+        @DefaultValue List<String> allowOverrides,
+        boolean readiness, @DefaultValue("2m") Duration readyTimeout, boolean job) {
 
-    ReplicaBuilder builder(String application, String tenant) {
+    ReplicaBuilder builder(String application, String tenant, HealthProbe probe) {
         // The names of the command count only if Spring's own names do not set the same group.
         Map<String, String> variables = Map.of("CHANGEWELL_USER", orEmpty(user), "CHANGEWELL_CALL_CA", orEmpty(callCa),
             "CHANGEWELL_CALL_CERT", orEmpty(callCert), "CHANGEWELL_CALL_KEY", orEmpty(callKey));
@@ -32,6 +33,12 @@ record Settings(
         }
         if (hasText(cert)) builder.certificate(Path.of(cert), Path.of(key));
         if (hasText(rings)) builder.rings(rings);
+        if (readyTimeout.isNegative() || readyTimeout.isZero()) {
+            throw new IllegalArgumentException("Set changewell.ready-timeout to a positive time, such as 2m.");
+        }
+        // A job does its work before Spring calls it ready.
+        if (job) builder.job();
+        else if (readiness) builder.readiness(probe).readyTimeout(readyTimeout);
         return hasText(instance) ? builder.consumer(application, instance) : builder.consumer(application);
     }
 

@@ -25,7 +25,7 @@ import org.springframework.context.event.ContextClosedEvent;
 final class Subscription implements Validator {
     private static final Log LOG = LogFactory.getLog(Subscription.class);
     private static final Duration OPEN_TIMEOUT = Duration.ofSeconds(30);
-    private static final long REJECTION_SECONDS_MAX = 3;
+    private static final long ANSWER_SECONDS_MAX = 3;
     private static final long REOPEN_SECONDS = 5;
 
     final Location location;
@@ -42,6 +42,7 @@ final class Subscription implements Validator {
     /** The state with which the application starts. */
     private State first;
     private final StartReads readAtStart = new StartReads();
+    private final HealthProbe probe = new HealthProbe();
     /** Null if the application uses a cluster. */
     private LocalReplica local;
 
@@ -83,7 +84,7 @@ final class Subscription implements Validator {
     }
 
     private CompletableFuture<Replica> openReplica() {
-        return location.builder().decrypter(decrypter).validator(this).confirmManually().openAsync(OPEN_TIMEOUT);
+        return location.builder(probe).decrypter(decrypter).validator(this).confirmManually().openAsync(OPEN_TIMEOUT);
     }
 
     @Override
@@ -115,7 +116,9 @@ final class Subscription implements Validator {
             LOG.info("Started without a connection to " + location);
             context.getBeanFactory().registerSingleton("changewellLocalReplica", local);
         }
-        refresher.complete(new Refresher(context, location, first, readAtStart));
+        probe.watch(context);
+        Refresher ready = new Refresher(context, location, first, readAtStart);
+        answerValidator(() -> refresher.complete(ready));
         follow();
     }
 
@@ -151,14 +154,31 @@ final class Subscription implements Validator {
             return;
         }
         lastFailure.set(first);
-        // If the validator is waiting, the replica can report only after it has got the result.
-        CompletableFuture<Object> rejected = new CompletableFuture<>();
+        answerValidator(() -> refresher.completeExceptionally(error));
+        fail(opened.join(), Refusal.of(error).getMessage());
+    }
+
+    /** Spring Batch reports a failed job only with an exit code. */
+    void exits(int code) {
+        if (!location.isJob() || code == 0) return;
+        opened.thenAccept(replica -> fail(replica, "The job ends with exit code " + code + "."));
+    }
+
+    /** The lock keeps a confirmation from withdrawing the reason. */
+    private synchronized void fail(Replica replica, String reason) {
+        boolean hasStarted = refresher.isDone() && !refresher.isCompletedExceptionally();
+        replica.fail(hasStarted ? refresher.join().outcome().revision() : first.revision(), reason);
+    }
+
+    /** Waits until the replica has the result of a waiting validator. Before that, it cannot report an end. */
+    private void answerValidator(Runnable answer) {
+        CompletableFuture<Object> handled = new CompletableFuture<>();
         boolean isWaiting = newer.isDone() && !refresher.isDone();
-        if (isWaiting && opened.isDone()) opened.join().onStatus(rejected::complete);
-        else rejected.complete(null);
-        refresher.completeExceptionally(error);
-        rejected.completeOnTimeout(null, REJECTION_SECONDS_MAX, TimeUnit.SECONDS).join();
-        opened.join().fail(first.revision(), Refusal.of(error).getMessage());
+        if (!isWaiting) handled.complete(null);
+        else if (opened.isDone()) opened.thenAccept(replica -> replica.onStatus(handled::complete));
+        else opened.thenAccept(handled::complete);
+        answer.run();
+        handled.completeOnTimeout(null, ANSWER_SECONDS_MAX, TimeUnit.SECONDS).join();
     }
 
     synchronized void close() {
