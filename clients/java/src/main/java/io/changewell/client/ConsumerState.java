@@ -34,6 +34,9 @@ final class ConsumerState {
         }
     }
 
+    /** @param forOlderNodes lacks the members that nodes up to 0.4.0 refuse */
+    record Report(String json, String forOlderNodes) {}
+
     /** The lookup can block, so a replica without rings starts it only after it has read the copy on disk. */
     static final class Host {
         static final String FULL_NAME = find();
@@ -258,29 +261,22 @@ final class ConsumerState {
         if (hasPassed) probed.pass();
     }
 
-    /** Returns true if a report has members that nodes up to 0.4.0 refuse. */
-    synchronized boolean hasNewMembers() {
-        return isJob || readiness != null;
-    }
-
     /**
      * Returns the body of {@code POST /tenants/{tenant}/consumers}.
      *
      * @param copyRevision the revision of the copy, which also advances without a step
      * @param rejection null unless the validator rejects the newest state
      * @param trialRejection null unless the validator rejects only the trial of the node
-     * @param isForOlderNode omits the {@link #hasNewMembers() new members}
      */
-    String report(
-            long copyRevision, Rejection rejection, Rejection trialRejection, Ending ending, boolean isForOlderNode) {
+    Report report(long copyRevision, Rejection rejection, Rejection trialRejection, Ending ending) {
         String names = collections == null ? ""
             : collections.stream().map(Json::quote).collect(Collectors.joining(",", ",\"collections\":[", "]"));
         String start = "{\"name\":" + Json.quote(name) + ",\"instance\":" + Json.quote(instance()) + names
             + (inherit ? ",\"inherit\":true" : "") + ending.members;
         // The revision and the readiness must describe the same moment.
         synchronized (this) {
-            String revisions = revisionMembers(copyRevision, rejection, trialRejection);
-            return start + revisions + (isForOlderNode ? "" : newMembers()) + "}";
+            String common = start + revisionMembers(copyRevision, rejection, trialRejection);
+            return new Report(common + newMembers() + "}", common + "}");
         }
     }
 

@@ -1,6 +1,7 @@
 package io.changewell.client;
 
 import io.changewell.client.ConsumerState.Ending;
+import io.changewell.client.ConsumerState.Report;
 import java.net.http.HttpRequest.BodyPublishers;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -162,8 +163,10 @@ final class Reporter {
 
     /** Returns true if the node has accepted the report. */
     private boolean send(Subject subject, Ending ending) {
+        String path = "/tenants/" + Http.escape(subject.copy.identity.tenantId()) + "/consumers";
+        Report report = live.consumer.report(subject.copy.revision, subject.rejection, subject.trialRejection, ending);
         try {
-            succeeded(post(subject, ending, false));
+            succeeded(postWithFallback(path, report));
             return true;
         } catch (RuntimeException | InterruptedException error) {
             failed(ChangewellException.of(error));
@@ -171,25 +174,26 @@ final class Reporter {
         }
     }
 
+    /** The next report has all members again, because it can reach a newer node. */
+    private double postWithFallback(String path, Report report) throws InterruptedException {
+        try {
+            return post(path, report.json());
+        } catch (ChangewellException problem) {
+            if (problem.status() != 400 || report.json().equals(report.forOlderNodes())) throw problem;
+            return post(path, report.forOlderNodes());
+        }
+    }
+
     /** Returns the interval that the node asks for in seconds, or 0. */
-    private double post(Subject subject, Ending ending, boolean isForOlderNode) throws InterruptedException {
+    private double post(String path, String json) throws InterruptedException {
         Node node = http.nodes.current();
-        String path = "/tenants/" + Http.escape(subject.copy.identity.tenantId()) + "/consumers";
-        byte[] body = Json.encode(live.consumer.report(
-            subject.copy.revision, subject.rejection, subject.trialRejection, ending, isForOlderNode));
-        ChangewellException problem;
         try (Response response = http.sendShort(node, http.request(node, path)
                 .header(ConsumerState.ID_HEADER, live.consumer.id)
-                .header("Content-Type", "application/json").POST(BodyPublishers.ofByteArray(body)))) {
-            if (response.status < 300) {
-                Object interval = Json.readObject(response.text()).get("reportSeconds");
-                return interval instanceof Number seconds ? seconds.doubleValue() : 0;
-            }
-            problem = response.problem();
+                .header("Content-Type", "application/json").POST(BodyPublishers.ofByteArray(Json.encode(json))))) {
+            if (response.status >= 300) throw response.problem();
+            Object interval = Json.readObject(response.text()).get("reportSeconds");
+            return interval instanceof Number seconds ? seconds.doubleValue() : 0;
         }
-        if (problem.status() != 400 || isForOlderNode || !live.consumer.hasNewMembers()) throw problem;
-        // The next report has all members again, because it can reach a newer node.
-        return post(subject, ending, true);
     }
 
     private synchronized void succeeded(double reportSeconds) {

@@ -26,7 +26,7 @@ class TrialTest {
     }
 
     private String report() {
-        return consumer.report(live.view().revision(), null, live.trialRejection, ConsumerState.Ending.NONE, false)
+        return consumer.report(live.view().revision(), null, live.trialRejection, ConsumerState.Ending.NONE).json()
             .replaceFirst(".*?\"revision\"", "{\"revision\"").replace("\"", "");
     }
 
