@@ -6,6 +6,7 @@ const howToInsist = 'In an emergency, give a reason with --emergency, or in the 
 
 function howToEnd (id: number, state: string): string {
   if (state === 'applied') return `Wait for the watch of its last write with \`changewell rollouts wait ${id}\`, then retry.`
+  if (state === 'aborted') return `Wait for the return of its instances with \`changewell rollouts wait ${id}\`, then retry.`
   const command = state === 'open' || state === 'outdated' ? 'proposals reject' : 'rollouts abort'
   return `Run \`changewell ${command} ${id}\`, then retry.`
 }

@@ -20,6 +20,7 @@ function versionFor (draft: CommandDraft): number {
   if (draft.kind === 'cluster-version') return draft.version
   if (draft.kind === 'write' && draft.mark?.deletes === true) return 5
   if (draft.kind === 'write' && describesClusterStep(draft)) return 5
+  if (draft.kind === 'write' && storesWithdrawal(draft)) return 5
   if (draft.kind === 'guard' || (draft.kind === 'write' && concernsGuards(draft))) return 4
   if (storesPeople(draft) || storesMark(draft)) return 4
   if (draft.kind === 'proposal-erase') return 4
@@ -45,6 +46,10 @@ function versionFor (draft: CommandDraft): number {
 
 function describesClusterStep ({ attribution }: WriteDraft): boolean {
   return (attribution?.review?.skippedStages ?? attribution?.review?.automatic) !== undefined
+}
+
+function storesWithdrawal ({ step }: WriteDraft): boolean {
+  return step !== undefined && 'rollout' in step && step.rollout?.withdrawal !== undefined
 }
 
 function usesVersion4 ({ rollout }: { rollout?: Rollout }): boolean {

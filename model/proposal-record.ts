@@ -176,11 +176,21 @@ export function isWatched ({ state, rollout }: ProposalRecord): boolean {
   return state === 'applied' && rollout?.watchSeconds !== undefined && rollout.outcome === undefined
 }
 
+/** Returns true while processes still have the values of a failed attempt. */
+export function isWithdrawing ({ rollout }: ProposalRecord): boolean {
+  return rollout?.withdrawal !== undefined
+}
+
+/** Returns the event with which the withdrawal of a record has started. */
+export function withdrawalStartOf ({ events }: ProposalRecord): ProposalEvent {
+  return events.findLast(({ type }) => type === 'aborted' || type === 'retried')!
+}
+
 export const erasedText = '(erased)'
 
-/** The end of a watch stores another text, which can quote a value. */
+/** The end of a watch stores another text, which can quote a value. A withdrawal still serves the values. */
 export function isErasable (record: ProposalRecord): boolean {
-  return !isActive(record) && !isWatched(record)
+  return !isActive(record) && !isWatched(record) && !isWithdrawing(record)
 }
 
 export function approvalOf ({ events }: ProposalRecord): ProposalEvent | undefined {

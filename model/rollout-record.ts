@@ -57,6 +57,11 @@ export interface Rollout {
   watchSeconds?: number
   /** Since cluster version 4: the processes that have the values outside of the rings. */
   trial?: Trial
+  /**
+   * Since cluster version 5: the rest of the trial after an abort or before a second attempt. The
+   * leader removes its places in waves. A rollout never has both fields.
+   */
+  withdrawal?: Trial
   /** Set after the values were withdrawn for a second attempt. */
   retry?: Retry
   /** The end of that watch. */
@@ -176,8 +181,19 @@ export function watchSecondsOf (stages: readonly StageRequest[]): number {
   return Math.min(rolloutLimits.watchSeconds, Math.max(...stages.map(({ seconds }) => seconds)))
 }
 
+/** Returns the trial whose places have the values. */
+export function servedTrialOf (rollout: Rollout | undefined): Trial | undefined {
+  return rollout?.trial ?? rollout?.withdrawal
+}
+
+/** Returns a rollout whose processes all get the committed values at once. */
+export function withoutPlaces ({ trial, withdrawal, ...rollout }: Rollout): Rollout {
+  return rollout
+}
+
 /** Returns a rollout whose stages with percentages start again. */
-export function withoutTrial ({ trial, ...rollout }: Rollout): Rollout {
+export function withoutTrial (stored: Rollout): Rollout {
+  const rollout = withoutPlaces(stored)
   const stages = rollout.stages.map((stage): Stage => isTrialStage(stage) ? { ...stage, state: 'pending', bakedMs: 0 } : stage)
   return { ...rollout, stages }
 }

@@ -48,6 +48,17 @@ export function picksOf (trial: Trial | undefined): Set<string> {
   return new Set(places.map(currentPickOf))
 }
 
+/** Returns the same object if there is nothing to remove. */
+export function withoutPicks (trial: Trial, picks: ReadonlySet<string>): Trial {
+  if (picks.size === 0) return trial
+  const places: Trial['places'] = {}
+  for (const [program, own] of Object.entries(trial.places)) {
+    const kept = own.filter((place) => !picks.has(currentPickOf(place)))
+    if (kept.length > 0) places[program] = kept
+  }
+  return { ...trial, places }
+}
+
 /** The id of the trial of a process lists one such part for each rollout, separated by commas. */
 export function trialPartOf (rollout: number, { revision }: Trial): string {
   return `${rollout}.${revision}`

@@ -2,6 +2,7 @@ import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ProposalSummary, RolloutDetails } from '../../presentation/responses.ts'
 import { countsOf, countsText, isInWaves } from '../../presentation/rollout-progress.ts'
+import { countText } from '../../lib/amounts.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import { isRejection, nullIfRefused, openCall, RejectedError, type Call } from '../api/call.ts'
@@ -43,8 +44,8 @@ const waitingStates = ['open', 'running', 'paused', 'applied']
 type Stage = RolloutDetails['stages'][number]
 
 /**
- * Waits until a rollout and the watch of its last write have ended, and shows the progress on
- * standard error. Retries while no node responds.
+ * Waits until a rollout and its withdrawal or the watch of its last write have ended, and shows the
+ * progress on standard error. Retries while no node responds.
  *
  * @returns the applied rollout
  * @throws ExplainedError with one of `rolloutExitCodes`, or 1 if the node refuses the first request
@@ -71,7 +72,8 @@ export async function waitForRollout (wait: RolloutWait): Promise<RolloutDetails
       progress.show(result)
       if (state === 'applied' && !isWatched) return reportWatch(result)
       if (isWatched && isLate) throw stillWatched(result)
-      if (!waitingStates.includes(state)) throw notApplied(result)
+      const isOver = result.returning === undefined || isLate
+      if (!waitingStates.includes(state) && isOver) throw notApplied(result)
       if (isLate) throw unknownResult(id, `it is still ${state} after ${durationText(seconds)}.`)
     }
     await sleep(Math.min(pollMs, seconds * 1000 - elapsedMs))
@@ -113,10 +115,15 @@ function reportWatch (rollout: RolloutDetails): RolloutDetails {
   return rollout
 }
 
-function notApplied ({ id, state, reason }: RolloutDetails): ExplainedError {
+function notApplied ({ id, state, reason, returning }: RolloutDetails): ExplainedError {
   const result = state === 'outdated' || state === 'expired' ? `is ${state}` : `was ${state}`
   const cause = reason === undefined ? '.' : `: ${escapeLine(reason)}`
-  return new NotAppliedError(`rollout ${id} ${result}${cause}`, rolloutExitCodes.notApplied)
+  const rest = returning === undefined ? '' : `\nThe cluster is still ${returnText(returning)}.`
+  return new NotAppliedError(`rollout ${id} ${result}${cause}${rest}`, rolloutExitCodes.notApplied)
+}
+
+function returnText (instances: number): string {
+  return `waiting for ${countText(instances, 'instance')} to return to the earlier values`
 }
 
 function stillWatched ({ id, revision }: RolloutDetails): ExplainedError {
@@ -141,11 +148,12 @@ class Progress {
   #isFailing = false
 
   show (rollout: RolloutDetails): void {
-    const { state, isWatched } = rollout
+    const { state, isWatched, returning } = rollout
     this.#isFailing = false
     this.#showEvents(rollout)
     this.#showSkipped(rollout)
     if (state === 'open') this.#showStatus(state, 'waiting for an approval')
+    else if (returning !== undefined) this.#showStatus(`${returning} left`, returnText(returning))
     else if (isWatched) this.#showStatus(state, 'watching the last write')
     else if (state === 'running') this.#showRunning(rollout)
   }

@@ -8,7 +8,7 @@ import type { Habit, Verdict } from '../verdict/types.ts'
 import type { Watch } from '../verdict/watch.ts'
 import { errorCodeOf, pauseCauseOf } from './causes.ts'
 import type { Advance, LookFacts } from './facts.ts'
-import { currentOf, firstLate, type Failure, type Phase } from './phases.ts'
+import { currentOf, firstLate, isStarting, type Failure, type Phase } from './phases.ts'
 import { pauseFor, reasonOf, shortText, type Pause } from './reasons.ts'
 import type { Bake, Tracker } from './tracker.ts'
 
@@ -25,9 +25,9 @@ export type Action = { lookAgainMs?: number } & (
   /** Store the baked time and the wait, so that a new leader continues with them. */
   | { type: 'store-times' }
   /** Withdraw the values, and end the rollout. */
-  | { type: 'abort' } & Failure
+  | { type: 'abort', isAtOnce?: true } & Failure
   /** Withdraw the values, and start again with the first stage. */
-  | { type: 'retry', reason: string, retry: Retry }
+  | { type: 'retry', reason: string, retry: Retry, isAtOnce?: true }
   /** Pause until the cause ends. The consumers keep the values. */
   | { type: 'pause', pause: Pause }
   /** Withdraw the trial, and pause until a person decides. */
@@ -51,6 +51,9 @@ export const idleLookMs = 2000
 
 /** The interval while a stage or a wave bakes. A rejection does not wait: see `RolloutAlarms`. */
 const bakingLookMs = 5000
+
+/** The interval while processes are starting. Their probes run as often. */
+const startingLookMs = 1000
 
 /** The interval while a stage or a wave waits for its last reports. */
 const lastLookMs = 500
@@ -77,6 +80,8 @@ export function decide (phase: Phase, look: Look): Action {
       return waitForThaw(phase.reason, look)
     case 'queued':
       return pauseOnce(pauseFor('other-rollout', queuedReason), look)
+    case 'clearing':
+      return { type: 'wait', lookAgainMs: lastLookMs }
     case 'blocked':
       return pauseOnce(phase.pause, look)
     case 'confirming':
@@ -123,11 +128,16 @@ function awaitedOf ({ name }: Phase, { record, facts, tracker }: Look): string {
 
 /** A setback is a failure that can have another cause. It gets a second attempt, but no third. */
 function retryOrAbort ({ failure, setback }: Phase & { name: 'failing' }, look: Look): Action {
-  if (setback === null) return { type: 'abort', ...failure }
+  // A health check does not say which instances are broken.
+  const isUnhealthy = (look.tracker.health?.failure ?? null) !== null
+  const pace = isUnhealthy || !look.facts.hasWithdrawals ? { isAtOnce: true } as const : {}
+  if (setback === null) return { type: 'abort', ...failure, ...pace }
   const isSecondAttempt = look.record.rollout!.retry !== undefined
-  if (isSecondAttempt) return { type: 'abort', reason: `in the second attempt, ${failure.reason}` }
+  if (isSecondAttempt) {
+    return { type: 'abort', reason: `in the second attempt, ${failure.reason}`, ...pace }
+  }
   const { verdict, explanation, ...retry } = setback
-  return { type: 'retry', reason: failure.reason, retry }
+  return { type: 'retry', reason: failure.reason, retry, ...pace }
 }
 
 /** The previous cluster may have aborted the rollout after the backup. */
@@ -172,6 +182,7 @@ function waitForReports ({ record, facts, tracker: { lateSince, stage } }: Look)
   // With a stored wait, the API shows that the time of the stage stands still.
   const hasStopped = stage.watch.phase === 'baking' && stage.watch.waitedMs > 0
   if (hasStopped && record.rollout!.waitedMs === undefined) return { type: 'store-times' }
+  if (isStarting(facts)) return { type: 'wait', lookAgainMs: startingLookMs }
   // Only the health check is missing, and its result causes a look.
   if (lateSince === null) return { type: 'wait' }
   // Most consumers confirm at once, so the first intervals are short.

@@ -26,6 +26,10 @@ export interface LookFacts {
   freeze: Freeze | undefined
   /** The rollout must not start yet, because it or another one is to be tried alone. */
   waitsForOther: boolean
+  /** The rollout must not start yet, because processes still have the values of a failed one. */
+  waitsForWithdrawal: boolean
+  /** The cluster version allows a withdrawal in waves. */
+  hasWithdrawals: boolean
 }
 
 /** The verdict on some consumers that have the values. */

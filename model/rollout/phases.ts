@@ -23,6 +23,8 @@ export type Phase =
   | { name: 'frozen', reason: string }
   /** The rollout has not started, and waits for another one. */
   | { name: 'queued' }
+  /** The rollout has not started, and waits for the end of a withdrawal. */
+  | { name: 'clearing' }
   /** A known obstacle stops the rollout, and can end without help. */
   | { name: 'blocked', pause: Pause }
   /** Some consumers do not run with the values, or the health check has no good result. */
@@ -58,6 +60,7 @@ export function phaseOf (record: ProposalRecord, facts: LookFacts, memory: Memor
   if (record.rollout!.isHeld === true || facts.isRestored) return { name: 'held' }
   if (freeze !== undefined) return { name: 'frozen', reason: freezeText(freeze) }
   if (facts.waitsForOther) return { name: 'queued' }
+  if (facts.waitsForWithdrawal) return { name: 'clearing' }
 
   const pause = obstacleOf(record, facts, memory) ?? overdueReportsOf(record, facts, memory)
   if (pause !== null) return { name: 'blocked', pause }
@@ -88,12 +91,17 @@ export function firstLate ({ judged }: LookFacts): Judged | undefined {
   return judged.find(({ verdict: { cause } }) => cause !== undefined && cause !== 'baking')
 }
 
+export function isStarting (facts: LookFacts): boolean {
+  return firstLate(facts)?.verdict.cause === 'starting'
+}
+
 /** Returns the next value of `Memory.lateSince`. An obstacle neither starts nor ends this time. */
 export function lateSinceOf (
   record: ProposalRecord, facts: LookFacts, memory: Memory
 ): number | null {
   if (obstacleOf(record, facts, memory) !== null) return memory.lateSince
-  if (firstLate(facts) === undefined) return null
+  // A process that is still starting has its own timeout.
+  if (firstLate(facts) === undefined || isStarting(facts)) return null
   return memory.lateSince ?? facts.now
 }
 
@@ -122,6 +130,6 @@ function obstacleOf (record: ProposalRecord, facts: LookFacts, { health }: Memor
 function overdueReportsOf (record: ProposalRecord, facts: LookFacts, memory: Memory): Pause | null {
   const late = firstLate(facts)
   const lateMs = facts.now - (memory.lateSince ?? facts.now)
-  if (late === undefined || lateMs < lateMsMax) return null
+  if (late === undefined || isStarting(facts) || lateMs < lateMsMax) return null
   return pauseFor('no-confirmation', `no confirmation from ${reasonOf(late.verdict, record)}`)
 }

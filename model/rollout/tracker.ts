@@ -100,6 +100,7 @@ export class Tracker implements Memory {
       case 'held':
       case 'frozen':
       case 'queued':
+      case 'clearing':
         this.lateSince = null
         return this.interrupt()
       case 'blocked':

@@ -28,7 +28,8 @@ export function transitionOf (
     case 'resume':
       return withEvent({ type: 'resumed' }, withWait(stored, waitedMs))
     case 'retry': {
-      const next = secondAttemptOf(stored, action.retry)
+      const withdrawal = action.isAtOnce ? undefined : stored.trial
+      const next = { ...secondAttemptOf(stored, action.retry), ...withdrawal && { withdrawal } }
       return withEvent({ type: 'retried', reason: action.reason }, withWait(next, 0))
     }
     case 'confirm-stage': {

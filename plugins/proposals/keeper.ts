@@ -5,7 +5,7 @@ import { findProposalConflict } from '../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
 import type { StoredChange } from '../../storage/rows/change.ts'
 import { Rounds, type Clocks } from './rounds.ts'
-import { abortWrite, assertApplied, stepWrite } from './step-writes.ts'
+import { abortAtOnceWrite, assertApplied, stepWrite } from './step-writes.ts'
 
 /** The parts of a node that its background work for proposals needs. */
 export interface LeaderContext extends Clocks {
@@ -130,7 +130,7 @@ export class ProposalKeeper {
 
 /** Returns the write that ends a proposal whose data has changed. */
 export function conflictWrite (record: ProposalRecord, reason: string): WriteDraft {
-  return isRolling(record) ? abortWrite(record, reason) : stepWrite(record, { state: 'outdated', event: { type: 'outdated', reason } })
+  return isRolling(record) ? abortAtOnceWrite(record, reason) : stepWrite(record, { state: 'outdated', event: { type: 'outdated', reason } })
 }
 
 /** Returns the time at which a proposal expires unless it is approved. */

@@ -5,6 +5,7 @@ import {
   approvalOf, type NewEvent, type ProposalContent, type ProposalRecord, type ProposedChange,
   type Review, type Transition,
 } from '../../model/proposal-record.ts'
+import { servedTrialOf, withoutPlaces } from '../../model/rollout-record.ts'
 import { shortText } from '../../model/rollout/reasons.ts'
 import type { Authored, Operation, Outcome, WriteDraft } from '../../model/types.ts'
 
@@ -62,16 +63,27 @@ export function stageWrite (
   return { ...write, compare: [...write.compare, ...compare], ...skipsSchemas && { skipsSchemas } }
 }
 
-/** Returns the write that ends a rollout without its changes. Any node may send it at any time. */
+/**
+ * Returns the write that ends a rollout without its changes. Any node may send it at any time. The leader then
+ * withdraws the trial in waves.
+ */
 export function abortWrite (record: ProposalRecord, reason: string, errorCode?: ProblemCode): WriteDraft {
   return stepWrite(record, { state: 'aborted', event: { type: 'aborted', reason, ...errorCode && { errorCode } } })
 }
 
-/** Marks an abort, a retry or an undo that the cluster has decided on. Returns other writes as they are. */
+/** Like `abortWrite`, but all processes lose the trial together. */
+export function abortAtOnceWrite (record: ProposalRecord, reason: string, errorCode?: ProblemCode): WriteDraft {
+  const write = abortWrite(record, reason, errorCode)
+  const hasPlaces = servedTrialOf(record.rollout) !== undefined
+  return hasPlaces ? { ...write, step: { ...write.step!, rollout: withoutPlaces(record.rollout!) } } : write
+}
+
+/** Marks an abort with its waves, a retry or an undo that the cluster has decided on. Leaves other writes alone. */
 export function asAutomatic (write: WriteDraft, clusterVersion: number): WriteDraft {
   const { step, attribution } = write
   const type = step !== undefined && 'event' in step ? step.event?.type : undefined
-  if (clusterVersion < 5 || (type !== 'aborted' && type !== 'retried' && type !== 'undone')) return write
+  const isAbort = step !== undefined && 'state' in step && step.state === 'aborted'
+  if (clusterVersion < 5 || (!isAbort && type !== 'retried' && type !== 'undone')) return write
   return { ...write, attribution: { ...attribution, review: { ...attribution?.review, automatic: true } } }
 }
 

@@ -1,6 +1,9 @@
 import type { ProposalRecord } from '../../model/proposal-record.ts'
+import { servedTrialOf } from '../../model/rollout-record.ts'
 import { quarterOf } from '../../model/rollout/waves.ts'
-import { currentPickOf, partsOf, picksOf, trialPartOf, type Trial } from '../../model/trial.ts'
+import {
+  currentPickOf, partsOf, picksOf, trialPartOf, withoutPicks, type Trial,
+} from '../../model/trial.ts'
 import type { Member } from '../consumers/members.ts'
 import type { LeaderContext } from '../proposals/keeper.ts'
 import { isRunning, type Crew, type Unit } from '../trials/crews.ts'
@@ -35,9 +38,25 @@ export class Budget {
   fitWave (record: ProposalRecord, view: TrialView, wanted: Trial): Trial | null {
     const picked = picksOf(wanted)
     const added = (crew: Crew): Unit[] => crew.free.filter(({ pick }) => picked.has(pick))
-    const { fitting, waiting } = this.#sort(record, view, added)
+    this.#reserved.delete(record.id)
+    const { fitting, waiting } = this.#sort(view, added)
     if (fitting.size === 0) return null
     return this.#reserve(record, withoutPicks(wanted, waiting))
+  }
+
+  /**
+   * Returns a withdrawal without the places that return now, and reserves their room.
+   *
+   * @param due the picks that return in any case
+   */
+  fitReturn (record: ProposalRecord, view: TrialView, due: ReadonlySet<string>): Trial {
+    const trial = withoutPicks(record.rollout!.withdrawal!, due)
+    // The processes that are due restart too, and so take their room first.
+    this.#reserve(record, trial)
+    const healthy = ({ places }: Crew): Unit[] => places.flatMap(({ unit }) => (
+      isRunning(unit) && !due.has(unit!.pick) ? [unit!] : []))
+    const { fitting } = this.#sort(view, healthy)
+    return this.#reserve(record, withoutPicks(trial, fitting))
   }
 
   #reserve ({ id, version }: ProposalRecord, trial: Trial): Trial {
@@ -47,9 +66,8 @@ export class Budget {
 
   /** Sorts the picks of the units that a step is to restart. */
   #sort (
-    record: ProposalRecord, { crews }: TrialView, unitsOf: (crew: Crew) => Unit[]
+    { crews }: TrialView, unitsOf: (crew: Crew) => Unit[]
   ): { fitting: Set<string>, waiting: Set<string> } {
-    this.#reserved.delete(record.id)
     this.#forget()
     const trials = this.#trials()
     const fitting = new Set<string>()
@@ -74,10 +92,11 @@ export class Budget {
 
   /** Returns the trials by the id of their rollout, as they are after the steps under way. */
   #trials (): Map<number, Trial> {
-    const { active } = this.#context.database.proposals
+    const { active, withdrawing } = this.#context.database.proposals
     const trials = new Map<number, Trial>()
-    for (const { id, rollout } of active.values()) {
-      if (rollout?.trial !== undefined) trials.set(id, rollout.trial)
+    for (const { id, rollout } of [...active.values(), ...withdrawing.values()]) {
+      const trial = servedTrialOf(rollout)
+      if (trial !== undefined) trials.set(id, trial)
     }
     for (const [id, { trial }] of this.#reserved) trials.set(id, trial)
     return trials
@@ -130,15 +149,4 @@ function partsByPick (trials: Map<number, Trial>, program: string): Map<string, 
     }
   }
   return parts
-}
-
-/** Returns the same object if there is nothing to remove. */
-function withoutPicks (trial: Trial, picks: ReadonlySet<string>): Trial {
-  if (picks.size === 0) return trial
-  const places: Trial['places'] = {}
-  for (const [program, own] of Object.entries(trial.places)) {
-    const kept = own.filter((place) => !picks.has(currentPickOf(place)))
-    if (kept.length > 0) places[program] = kept
-  }
-  return { ...trial, places }
 }

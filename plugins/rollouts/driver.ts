@@ -1,10 +1,13 @@
-import { isRolling, isWatched, type ProposalRecord } from '../../model/proposal-record.ts'
+import {
+  isRolling, isWatched, isWithdrawing, type ProposalRecord,
+} from '../../model/proposal-record.ts'
 import { currentStageOf } from '../../model/rollout-record.ts'
 import { Rounds } from '../proposals/rounds.ts'
 import { Budget } from './budget.ts'
 import type { RolloutContext } from './context.ts'
 import { LastWriteRun } from './last-write.ts'
 import { RolloutRun } from './run.ts'
+import { WithdrawalRun } from './withdrawal.ts'
 
 /** The state of the leader in one term. */
 interface Term {
@@ -20,6 +23,8 @@ interface Term {
   /** By the id of the rollout: before its last write, and after it. */
   runs: Map<number, RolloutRun>
   lastWrites: Map<number, LastWriteRun>
+  /** A rollout with a withdrawal gets no other looks. */
+  withdrawals: Map<number, WithdrawalRun>
 }
 
 /**
@@ -48,22 +53,24 @@ export class RolloutDriver {
    * @throws the error of a read or a write. A later call tries again.
    */
   async tick (): Promise<void> {
-    const { active, watched } = this.#context.database.proposals
+    const { active, watched, withdrawing } = this.#context.database.proposals
     const leaderTerm = this.#context.leaderTerm()
-    if (leaderTerm === null || active.size + watched.size === 0) {
+    if (leaderTerm === null || active.size + watched.size + withdrawing.size === 0) {
       this.#term = null
       return
     }
     if (this.#term?.term !== leaderTerm) this.#term = this.#startTerm(leaderTerm)
     const term = this.#term
-    const { runs, lastWrites, busy } = term
+    const { runs, lastWrites, withdrawals, busy } = term
     for (const id of runs.keys()) if (!active.has(id)) runs.delete(id)
     for (const id of lastWrites.keys()) if (!watched.has(id)) lastWrites.delete(id)
+    for (const id of withdrawals.keys()) if (!withdrawing.has(id)) withdrawals.delete(id)
 
-    const rolling = [...active.values()].filter(isRolling)
+    const rolling = [...active.values()].filter(isRolling).filter((each) => !isWithdrawing(each))
     const due = [
       ...rolling.filter((record) => runs.get(record.id)?.isDue(record) ?? true),
       ...[...watched.values()].filter(({ id }) => lastWrites.get(id)?.isDue() ?? true),
+      ...[...withdrawing.values()].filter(({ id }) => withdrawals.get(id)?.isDue() ?? true),
     ]
     const awaited = rolling.filter(({ id }) => runs.get(id)?.isAwaited && !busy.has(id))
     const look = ({ id }: ProposalRecord): Promise<void> => this.#look(term, id)
@@ -84,6 +91,7 @@ export class RolloutDriver {
       busy: new Set(),
       runs: new Map(),
       lastWrites: new Map(),
+      withdrawals: new Map(),
     }
   }
 
@@ -98,9 +106,13 @@ export class RolloutDriver {
   }
 
   /** Returns undefined if the rollout has ended. */
-  #runOf (state: Term, record: ProposalRecord): RolloutRun | LastWriteRun | undefined {
-    const { term, budget, runs, lastWrites } = state
+  #runOf (state: Term, record: ProposalRecord): Pick<RolloutRun, 'look'> | undefined {
+    const { term, budget, runs, lastWrites, withdrawals } = state
     const { id } = record
+    if (isWithdrawing(record)) {
+      if (!withdrawals.has(id)) withdrawals.set(id, new WithdrawalRun(this.#context, term, budget))
+      return withdrawals.get(id)
+    }
     if (isRolling(record)) {
       if (!runs.has(id)) runs.set(id, new RolloutRun(this.#context, term, budget, record))
       return runs.get(id)

@@ -23,6 +23,15 @@ export function waitsForOther (
   return [...proposals.active.values()].some((other) => goesFirst(other, record))
 }
 
+/**
+ * Returns true if a rollout must not start yet, because a withdrawal in its tenants could hide its
+ * values, or share the blame with them.
+ */
+export function waitsForWithdrawal ({ withdrawing }: Proposals, record: ProposalRecord): boolean {
+  if (isUnderWay(record)) return false
+  return [...withdrawing.values()].some(({ tenants }) => areRelated(tenants, record.tenants))
+}
+
 function startsAttempt ({ type }: ProposalEvent): boolean {
   return type === 'started' || type === 'approved' || type === 'retried'
 }

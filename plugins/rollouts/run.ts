@@ -13,7 +13,7 @@ import { assertNoLateValue } from '../../storage/plan/late-values.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
 import { finishedRollout } from '../proposals/stages.ts'
 import {
-  abortWrite, assertApplied, finalWrite, stageWrite, stepWrite,
+  abortAtOnceWrite, abortWrite, assertApplied, finalWrite, stageWrite, stepWrite,
 } from '../proposals/step-writes.ts'
 import type { TrialView } from '../trials/trial-view.ts'
 import { Audiences } from './audiences/audiences.ts'
@@ -21,7 +21,7 @@ import type { Budget } from './budget.ts'
 import type { RolloutContext } from './context.ts'
 import { freezeOf } from './frozen.ts'
 import { planNextStep } from './next-step.ts'
-import { waitsForOther } from './overlap.ts'
+import { waitsForOther, waitsForWithdrawal } from './overlap.ts'
 import { checkStageHealth } from './stage-health.ts'
 import { isRefusal, phaseAfterRefusal } from './write-errors.ts'
 
@@ -101,6 +101,8 @@ export class RolloutRun {
       isRestored,
       freeze: this.#frozen?.freeze,
       waitsForOther: waitsForOther(database.proposals, this.#record, time()),
+      waitsForWithdrawal: waitsForWithdrawal(database.proposals, this.#record),
+      hasWithdrawals: database.clusterVersion >= 5,
     }
 
     const phase = phaseOf(this.#record, facts, tracker)
@@ -151,8 +153,10 @@ export class RolloutRun {
     switch (action.type) {
       case 'wait':
         return
-      case 'abort':
-        return await this.#send(abortWrite(record, action.reason, action.errorCode))
+      case 'abort': {
+        const writeOf = action.isAtOnce ? abortAtOnceWrite : abortWrite
+        return await this.#send(writeOf(record, action.reason, action.errorCode))
+      }
       case 'start-wave':
         return await this.#startWave(action.advance, observation.view!)
       case 'advance':

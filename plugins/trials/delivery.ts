@@ -1,8 +1,12 @@
 import { hash } from 'node:crypto'
 import { jsonWith, timestampText } from '../../model/json/raw-json.ts'
+import { withdrawalStartOf } from '../../model/proposal-record.ts'
+import { servedTrialOf } from '../../model/rollout-record.ts'
 import { picksOf, trialLimits, trialPartOf, type Trial } from '../../model/trial.ts'
 import type { Database } from '../../storage/database/database.ts'
-import { readDifferences, type Difference } from '../../storage/plan/pending-write.ts'
+import {
+  readDifferences, type Difference, type PendingWrite,
+} from '../../storage/plan/pending-write.ts'
 import type { StreamTrial } from '../feed/stream.ts'
 import type { Effects } from './effects.ts'
 
@@ -62,6 +66,11 @@ export class TrialDelivery {
   readonly #trials = new Map<number, Trial>()
   /** The ids of the rollouts that have picked a process, in rising order. */
   readonly #byPick = new Map<string, number[]>()
+  /**
+   * The rollouts with a withdrawal that has started before the published revision. Their trials
+   * must not hide a write, so they do not wait for the leader to end them.
+   */
+  readonly #yielding = new Set<number>()
   /** By the `ReaderState` for which the lines were read. */
   readonly #shared = new Map<string, Promise<Lines>>()
   #sharedBytes = 0
@@ -74,6 +83,7 @@ export class TrialDelivery {
     database.onChanges((changes) => {
       // Each step of a trial appends an event without a tenant.
       if (changes.some(({ scope }) => scope.tenants.length === 0)) this.#readTrials()
+      else this.#readWithdrawals()
     })
     database.onRestore(() => this.#readTrials())
     this.#readTrials()
@@ -84,11 +94,12 @@ export class TrialDelivery {
     return this.#byPick.get(pick)?.slice(0, trialLimits.rollouts) ?? []
   }
 
-  /** Returns the rollouts that have places in a program. */
+  /** Returns the rollouts that have places in a program, and give them to new processes. */
   rolloutsIn (program: string): number[] {
+    const { withdrawing } = this.#database.proposals
     const rollouts: number[] = []
     for (const [rollout, { places }] of this.#trials) {
-      if (Object.hasOwn(places, program)) rollouts.push(rollout)
+      if (Object.hasOwn(places, program) && !withdrawing.has(rollout)) rollouts.push(rollout)
     }
     return rollouts
   }
@@ -140,7 +151,10 @@ export class TrialDelivery {
     const rollouts = this.rolloutsOf(pick)
     if (rollouts.length === 0) return { trials: '', data: '' }
     const parts = rollouts.map((id) => trialPartOf(id, this.#trials.get(id)!))
-    const revisions = rollouts.map((id) => this.#effects.peek(id)?.changedAt(path))
+    const revisions = rollouts.map((id) => {
+      const effect = this.#effects.peek(id)
+      return this.#yielding.has(id) ? `yields ${effect?.version}` : effect?.changedAt(path)
+    })
     return { trials: parts.join(), data: `${path.at(-1)} ${inherit} ${revisions.join()}` }
   }
 
@@ -163,13 +177,17 @@ export class TrialDelivery {
     return lines
   }
 
-  async #read ({ path, inherit }: TrialReader, trials: RolloutTrial[]): Promise<Lines> {
-    const writes = await Promise.all(trials.map(async ({ rollout }) => {
-      const effect = await this.#effects.of(rollout)
-      return effect.write
-    }))
+  async #read ({ path, inherit }: TrialReader, wanted: RolloutTrial[]): Promise<Lines> {
+    const trials: RolloutTrial[] = []
+    const writes: PendingWrite[] = []
+    for (const each of wanted) {
+      const effect = await this.#effects.of(each.rollout)
+      if (this.#yielding.has(each.rollout) && await effect.canHideWrite()) continue
+      trials.push(each)
+      writes.push(effect.write)
+    }
     const reader = this.#database.catalog.tenantById(path.at(-1)!)
-    if (reader === null) return noTrial
+    if (reader === null || trials.length === 0) return noTrial
     // The tenant can be renamed during the read.
     const tenant = reader.name
     const bytesMax = trials.length * trialLimits.bytes
@@ -180,16 +198,28 @@ export class TrialDelivery {
 
   /** Brings `#trials` and `#byPick` up to date with the records of the rollouts. */
   #readTrials (): void {
-    const { proposals: { active }, clusterId } = this.#database
-    for (const id of new Set([...this.#trials.keys(), ...active.keys()])) {
-      const rollout = active.get(id)?.rollout
+    const { proposals: { active, withdrawing }, clusterId } = this.#database
+    for (const id of new Set([...this.#trials.keys(), ...active.keys(), ...withdrawing.keys()])) {
+      const rollout = (active.get(id) ?? withdrawing.get(id))?.rollout
       // A cluster that was restored from a backup must not continue the trials of the original.
-      const trial = rollout?.clusterId === clusterId ? rollout.trial : undefined
+      const trial = rollout?.clusterId === clusterId ? servedTrialOf(rollout) : undefined
       const known = this.#trials.get(id)
       const isSame = known?.revision === trial?.revision && known?.steps === trial?.steps
       if (!isSame) this.#setTrial(id, trial)
     }
     if (this.#trials.size === 0) this.#forgetLines()
+    this.#readWithdrawals()
+  }
+
+  #readWithdrawals (): void {
+    const { proposals: { withdrawing }, revision } = this.#database
+    if (withdrawing.size + this.#yielding.size === 0) return
+    for (const id of this.#yielding) if (!withdrawing.has(id)) this.#yielding.delete(id)
+    for (const [id, record] of withdrawing) {
+      if (this.#yielding.has(id) || revision <= withdrawalStartOf(record).revision) continue
+      this.#yielding.add(id)
+      this.#steps++
+    }
   }
 
   /** @param trial undefined if the rollout no longer has one */

@@ -1,7 +1,10 @@
-import { isRolling, type ProposalContent } from '../../model/proposal-record.ts'
+import { isRolling, isWithdrawing, type ProposalContent } from '../../model/proposal-record.ts'
 import { trialLimits } from '../../model/trial.ts'
 import type { Database } from '../../storage/database/database.ts'
-import { overheadBytes, PendingWrite, readDifferences } from '../../storage/plan/pending-write.ts'
+import {
+  overheadBytes, PendingWrite, readDifferences, sharingOf,
+} from '../../storage/plan/pending-write.ts'
+import { findProposalConflict } from '../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
 import type { TenantNode } from '../../storage/rows/catalog.ts'
 import { headOf, type StoredChange } from '../../storage/rows/change.ts'
@@ -12,12 +15,29 @@ import { headOf, type StoredChange } from '../../storage/rows/change.ts'
  */
 export type Reach = ReadonlySet<string> | null
 
+/**
+ * Returns true if the trial of a write that will not be made could hide another write: one that has
+ * changed its keys, or any write to a collection that the trial hides or shows as a whole.
+ */
+export async function canHideWrite (
+  database: Database, content: ProposalContent
+): Promise<boolean> {
+  const changesSources = content.changes.some((change) => (
+    change.type.endsWith('-delete') || sharingOf(change) !== undefined))
+  return changesSources || await findProposalConflict(database, content) !== null
+}
+
 /** The changes that one pending write would make for the readers of each tenant. */
 export class Effect {
+  /** Counts the changes that can have altered the effect on any tenant. */
+  version = 0
   readonly write: PendingWrite
   /** The ids of the top-level tenants of the write. */
   readonly tops: ReadonlySet<number>
   readonly #database: Database
+  readonly #content: ProposalContent
+  /** Valid until the next change that can alter the effect. */
+  #canHideWrite: Promise<boolean> | undefined
   /** The revision at which this object was created. */
   readonly #createdAt: number
   /** By tenant id: the last revision that can have changed the effect on it and its descendants. */
@@ -27,6 +47,7 @@ export class Effect {
 
   constructor (database: Database, content: ProposalContent) {
     this.#database = database
+    this.#content = content
     this.#createdAt = database.revision
     this.write = new PendingWrite(content)
     const topNames = this.tenants.map((name) => name.split('/', 1)[0]!)
@@ -71,10 +92,22 @@ export class Effect {
     return reach
   }
 
+  /** Like the function with this name, but reads once for all readers. */
+  canHideWrite (): Promise<boolean> {
+    this.#canHideWrite ??= canHideWrite(this.#database, this.#content).catch((error: unknown) => {
+      // The next call repeats a failed read.
+      this.#canHideWrite = undefined
+      throw error
+    })
+    return this.#canHideWrite
+  }
+
   /** Notes a committed change. Returns true if it can alter the effect. */
   learn (change: StoredChange): boolean {
     if (!this.#dependsOn(change)) return false
     this.#changedAt.set(change.scope.tenants.at(-1)!, change.revision)
+    this.#canHideWrite = undefined
+    this.version++
     return true
   }
 
@@ -161,8 +194,8 @@ export class Effects {
   #learn (changes: StoredChange[]): void {
     const changedTops = new Set(changes.map(({ scope }) => scope.tenants[0]))
     for (const [rollout, effect] of this.#loaded) {
-      const record = this.#database.proposals.active.get(rollout)
-      if (record === undefined || !isRolling(record)) {
+      const record = this.#database.proposals.byId.get(rollout)
+      if (record === undefined || !(isRolling(record) || isWithdrawing(record))) {
         this.#loading.delete(rollout)
         this.#loaded.delete(rollout)
         continue

@@ -1,6 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { ProposalContent, ProposalRecord } from '../../model/proposal-record.ts'
+import { servedTrialOf } from '../../model/rollout-record.ts'
 import { TrialDelivery } from './delivery.ts'
 import { Effect, Effects } from './effects.ts'
 import { viewOf } from './reached.ts'
@@ -30,7 +31,7 @@ async function trials (app: FastifyInstance): Promise<void> {
     delivery: new TrialDelivery(database, effects),
     view: async (owner, { id, rollout }) => {
       const effect = await effects.of(id)
-      return viewOf(context, owner, effect, { id, trial: rollout!.trial })
+      return viewOf(context, owner, effect, { id, trial: servedTrialOf(rollout) })
     },
     preview: (owner, content) => viewOf(context, owner, new Effect(database, content)),
   })

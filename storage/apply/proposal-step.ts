@@ -3,7 +3,7 @@ import {
   isRolling, type Creation, type NewEvent, type ProposalEvent, type ProposalRecord, type ProposalStep, type Update,
 } from '../../model/proposal-record.ts'
 import { refusalOf, type GuardReach } from '../../model/protection.ts'
-import type { Rollout } from '../../model/rollout-record.ts'
+import { servedTrialOf, withoutPlaces, type Rollout } from '../../model/rollout-record.ts'
 import type { Operation, OperationResult, WriteCommand } from '../../model/types.ts'
 import { collectionNames } from '../rows/catalog.ts'
 import { ownerOfProposal, proposalContentKey } from '../rows/proposals.ts'
@@ -40,7 +40,8 @@ export function abortOverlapping (workspace: Workspace, command: WriteCommand): 
     if (record === undefined || !isRolling(record)) continue
     const caller = { ...author !== undefined && { author }, attribution: { ...credential, review: { rollout: id } } }
     const abort: WriteCommand = { kind: 'write', timestamp, compare: [], then: [], ...caller }
-    update(workspace, abort, { id, version: record.version, state: 'aborted', event })
+    const rollout = withoutPlaces(record.rollout!)
+    update(workspace, abort, { id, version: record.version, state: 'aborted', event, rollout })
   }
 }
 
@@ -100,15 +101,22 @@ function update (workspace: Workspace, command: WriteCommand, step: Update): Res
  * unchanged revision. The event has no tenant, so only readers of the whole feed see it.
  */
 function withTrialStep (workspace: Workspace, command: WriteCommand, record: ProposalRecord, step: Update): Rollout {
-  const { trial: wanted, ...rollout } = step.rollout ?? record.rollout!
-  const trial = isRolling(step) ? wanted : undefined
-  if (trial?.steps !== record.rollout!.trial?.steps) {
+  const rollout = withPlacesFor(step.state, step.rollout ?? record.rollout!, workspace.clusterVersion)
+  if (servedTrialOf(rollout)?.steps !== servedTrialOf(record.rollout)?.steps) {
     const event: Operation = { type: 'put', data: Buffer.from(`{"trial":${record.id}}`), message: `Trial of rollout ${record.id}` }
     executeWrite(workspace, { ...command, compare: [], then: [event] })
   }
+  const { trial, ...rest } = rollout
   if (trial === undefined) return rollout
   const { revision, timestamp } = workspace.position
-  return { ...rollout, trial: trial.revision === 0 ? { ...trial, revision, startedAt: timestamp } : trial }
+  return { ...rest, trial: trial.revision === 0 ? { ...trial, revision, startedAt: timestamp } : trial }
+}
+
+/** An abort turns the trial into a withdrawal. To end it at once, the step has a rollout without places. */
+function withPlacesFor (state: Update['state'], rollout: Rollout, clusterVersion: number): Rollout {
+  if (isRolling({ state })) return rollout
+  const withdrawal = state === 'aborted' && clusterVersion >= 5 ? servedTrialOf(rollout) : undefined
+  return { ...withoutPlaces(rollout), ...withdrawal && { withdrawal } }
 }
 
 function isRetry ({ event }: Update): boolean {

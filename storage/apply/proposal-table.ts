@@ -1,5 +1,5 @@
 import { Problem } from '../../model/problem.ts'
-import { isActive, proposalLimits as limits, type ProposalRecord } from '../../model/proposal-record.ts'
+import { isActive, isWithdrawing, proposalLimits as limits, type ProposalRecord } from '../../model/proposal-record.ts'
 import { hasRoom } from '../../model/fairness.ts'
 import {
   bytesOfProposal, ownerOfProposal, proposalContentKey, proposalCountersKey, proposalRecordKey, type ProposalCounters,
@@ -45,7 +45,7 @@ const droppedMax = 512
 /** Deletes closed proposals that are too old. In a full table, the owner with the most bytes loses its oldest ones. */
 export function dropClosedProposals (workspace: Workspace): void {
   const { proposals, position } = workspace
-  const closed = [...proposals.byId.values()].filter((record) => !isActive(record))
+  const closed = [...proposals.byId.values()].filter((record) => !isActive(record) && !isWithdrawing(record))
   const keptSince = position.timestamp - limits.closedDays * 86_400_000
   const old = closed.filter(({ updatedAt }) => updatedAt < keptSince).sort(byId)
   for (const record of old.slice(0, droppedMax)) drop(workspace, record)

@@ -1,5 +1,5 @@
 import { writeU64 } from '../../lib/binary.ts'
-import { isActive, isWatched, type ProposalRecord } from '../../model/proposal-record.ts'
+import { isActive, isWatched, isWithdrawing, type ProposalRecord } from '../../model/proposal-record.ts'
 import { prefixRange } from './keys.ts'
 import { Tally } from './tally.ts'
 
@@ -42,6 +42,7 @@ export class Proposals {
   readonly #byId = new Map<number, ProposalRecord>()
   readonly #active = new Map<number, ProposalRecord>()
   readonly #watched = new Map<number, ProposalRecord>()
+  readonly #withdrawing = new Map<number, ProposalRecord>()
 
   get byId (): ReadonlyMap<number, ProposalRecord> {
     return this.#byId
@@ -55,6 +56,11 @@ export class Proposals {
     return this.#watched
   }
 
+  /** A rollout before its second attempt is also in `active`. */
+  get withdrawing (): ReadonlyMap<number, ProposalRecord> {
+    return this.#withdrawing
+  }
+
   /** @param record undefined deletes the record */
   set (id: number, record: ProposalRecord | undefined): void {
     const before = this.#byId.get(id)
@@ -66,6 +72,8 @@ export class Proposals {
     else this.#active.set(id, record)
     if (record === undefined || !isWatched(record)) this.#watched.delete(id)
     else this.#watched.set(id, record)
+    if (record === undefined || !isWithdrawing(record)) this.#withdrawing.delete(id)
+    else this.#withdrawing.set(id, record)
   }
 
   #count (record: ProposalRecord, sign: 1 | -1): void {

@@ -34,6 +34,8 @@ export class Instance {
   isRunning = true
   /** Further fields of each report. */
   facts = {}
+  /** While this is set, the instance does not confirm the end of a trial. */
+  isSlow = false
   readonly #node: TestNode
   readonly #id = randomUUID()
   #applied: string | undefined
@@ -72,6 +74,13 @@ export class Instance {
     const url = `${this.#node.url}/tenants/${encodeURIComponent(tenant)}/consumers`
     const send = () => fetch(url, { method: 'POST', headers, body }).then((response) => response.text(), () => {})
     return (this.#reports = this.#reports.then(send))
+  }
+
+  /** Ends `isSlow`, and confirms the present state. */
+  catchUp (): Promise<unknown> {
+    this.isSlow = false
+    this.#applied = this.trial?.id ?? undefined
+    return this.report()
   }
 
   kill (): void {
@@ -121,7 +130,7 @@ export class Instance {
       const reaction = id === null ? undefined : this.options.onTrial?.(changes, id)
       if (reaction === 'crash') return this.kill()
       this.#rejected = reaction === 'reject' ? { revision, reason: 'invalid', trial: id } : undefined
-      if (reaction === undefined) this.#applied = id ?? undefined
+      if (reaction === undefined && !this.isSlow) this.#applied = id ?? undefined
     }
     this.revision = revision
     this.revisions.push({ revision, trial: this.trial })

@@ -6,6 +6,7 @@ import {
   approvalOf, isWatched, writeOf, type ProposalContent, type ProposalEvent, type ProposalRecord,
 } from '../../../model/proposal-record.ts'
 import type { Stage } from '../../../model/rollout-record.ts'
+import { picksOf } from '../../../model/trial.ts'
 import { Slices } from '../../../lib/pacing/slices.ts'
 import { referenceTo } from '../../http/references.ts'
 import { pauseCauseOf } from '../../../model/rollout/causes.ts'
@@ -51,6 +52,7 @@ export function renderProposal (request: FastifyRequest, record: ProposalRecord)
     erasedAt: record.erasure && timeText(record.erasure.timestamp),
     erasedBy: record.erasure?.identity,
     isWatched: isWatched(record) || undefined,
+    returning: picksOf(record.rollout?.withdrawal).size || undefined,
     verdict: record.rollout?.outcome,
     ...renderStaging(record, unstoredMs),
     actions: permitted.actions,

@@ -166,6 +166,7 @@ export const proposal = Type.Object({
   erasedAt: Type.Optional(time('Set if an administrator has replaced the values, the message, the reasons and the plan with `(erased)`.')),
   erasedBy: Type.Optional(Type.String({ description: 'Identity of that administrator.' })),
   isWatched: Type.Optional(Type.Boolean({ description: 'True while the cluster watches the last write of a rollout, and can still undo it.' })),
+  returning: Type.Optional(integer('After an abort or before a second attempt: the number of instances that still have the values, and lose them in waves. Absent if there are none.')),
   verdict: Type.Optional(Type.Object({
     result: Type.Enum([...verdictResults]),
     summary: Type.String({ description: 'The known facts about the consumers, in one sentence.' }),

@@ -1,4 +1,5 @@
 import type { Consumer, ConsumerList } from '../../../model/consumer.ts'
+import { servedTrialOf } from '../../../model/rollout-record.ts'
 import { currentPickOf, trialPartOf } from '../../../model/trial.ts'
 import { judge } from '../../../model/verdict/judge.ts'
 import type { End, Process, Verdict } from '../../../model/verdict/types.ts'
@@ -18,6 +19,8 @@ export interface ScriptedProcess {
   acceptsTrials: boolean
   trial?: string | undefined
   trialAt?: number
+  /** It still reports this trial, whichever it has. */
+  stuckWith?: string | undefined
 }
 
 /** The processes of the program `web`. They report all the time, and do what a script says. */
@@ -47,11 +50,12 @@ export class Processes {
 
   /** Call this after each write. */
   deliverTrials (): void {
-    const records = [...this.#database.proposals.active.values()]
+    const records = [...this.#database.proposals.byId.values()]
     for (const process of this.running) {
       const parts = records.flatMap(({ id, rollout }) => {
-        const picks = Object.values(rollout!.trial?.places ?? {}).flat().map(currentPickOf)
-        return picks.includes(process.instance) ? trialPartOf(id, rollout!.trial!) : []
+        const served = servedTrialOf(rollout)
+        const picks = Object.values(served?.places ?? {}).flat().map(currentPickOf)
+        return picks.includes(process.instance) ? trialPartOf(id, served!) : []
       })
       const trial = parts.length === 0 ? undefined : parts.join(',')
       if (trial !== undefined && process.trial === undefined) process.trialAt = this.#now()
@@ -107,7 +111,7 @@ export class Processes {
         revision,
         rejected: isRejecting ? { revision, reason: 'invalid', trial } : undefined,
         refused: isRejecting ? trial.split(',') : [],
-        trial: values === 'applied' ? trial : undefined,
+        trial: process.stuckWith ?? (values === 'applied' ? trial : undefined),
         sentTrial: trial,
         trialAt,
       }

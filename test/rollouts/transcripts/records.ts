@@ -6,6 +6,7 @@ import { lastWrite } from './scenarios/last-write.ts'
 import { pace } from './scenarios/pace.ts'
 import { stages } from './scenarios/stages.ts'
 import { waiting } from './scenarios/waiting.ts'
+import { withdrawals } from './scenarios/withdrawals.ts'
 import { writeErrors } from './scenarios/write-errors.ts'
 import { runInWeather, runWithRaft } from './simulations.ts'
 import { Transcript, type Run } from './transcript.ts'
@@ -19,6 +20,7 @@ export const records: Record<string, Run[]> = {
   pace,
   stages,
   waiting,
+  withdrawals,
   'write-errors': writeErrors,
   'raft-rings': [10, 46].map(raftRun),
   'raft-trials': [17, 431].map(raftRun),

@@ -1,11 +1,13 @@
 import { encodeCollectionUpdate } from '../../../model/collection-update.ts'
-import { isRolling, isWatched, type ProposalRecord } from '../../../model/proposal-record.ts'
+import {
+  isRolling, isWatched, isWithdrawing, type ProposalRecord,
+} from '../../../model/proposal-record.ts'
 import type { GuardChange } from '../../../model/protection.ts'
 import { withoutTrial, type HealthCheck } from '../../../model/rollout-record.ts'
 import type { CommandDraft, Operation } from '../../../model/types.ts'
 import type { End } from '../../../model/verdict/types.ts'
 import type { WantedStage } from '../../../plugins/proposals/stages.ts'
-import { stepWrite } from '../../../plugins/proposals/step-writes.ts'
+import { abortWrite, stepWrite } from '../../../plugins/proposals/step-writes.ts'
 import { Database } from '../../../storage/database/database.ts'
 import { startProposal } from '../../support/database/start-proposal.ts'
 import { MemoryStore } from '../../support/store/memory-store.ts'
@@ -79,7 +81,7 @@ export class Script {
 
   get hasEnded (): boolean {
     const records = [...this.leader.database.proposals.byId.values()]
-    return !records.some((record) => isRolling(record) || isWatched(record))
+    return !records.some((record) => isRolling(record) || isWatched(record) || isWithdrawing(record))
   }
 
   note (text: string): void {
@@ -132,6 +134,10 @@ export class Script {
       event: { type, identity: 'bob' },
       rollout: type === 'paused' ? { ...stored, isHeld: true } : released,
     }))
+  }
+
+  abort (): Promise<void> {
+    return this.#apply('aborted by a person', abortWrite(this.record, 'unwanted'))
   }
 
   async put (tenant: string, key = 'MODE'): Promise<void> {
@@ -267,7 +273,7 @@ export function stagesOf (text: string): WantedStage[] {
 }
 
 function textOf (fields: object): string {
-  return Object.entries(fields).map(([name, value]) => `${name}=${value}`).join(' ')
+  return Object.entries(fields).map(([name, value]) => `${name}=${value?.state ?? value}`).join(' ')
 }
 
 function put (tenant: string, key: string, value: string): Operation {

@@ -54,11 +54,12 @@ export class Transcript {
 }
 
 function factsOf (rollout: Rollout): string[] {
-  const { stages, trial, waitedMs, isHeld, retry, watchSeconds, outcome } = rollout
+  const { stages, trial, withdrawal, waitedMs, isHeld, retry, watchSeconds, outcome } = rollout
   if (outcome !== undefined) return [outcome.result]
   return [
     ...stages.filter(({ state }) => state !== 'pending').map(describeStage),
     trial !== undefined && `wave ${trial.waves} picks ${Object.values(trial.places).flat().length}`,
+    withdrawal !== undefined && `returning ${Object.values(withdrawal.places).flat().length}`,
     waitedMs !== undefined && `waited ${waitedMs / 1000}`,
     isHeld === true && 'held',
     retry !== undefined && (retry.isAlone === true ? 'retry alone' : 'retry'),

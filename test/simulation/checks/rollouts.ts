@@ -86,7 +86,7 @@ export class RolloutCheck implements Check {
     this.#baking = { stages: new Set(baking), since: now }
   }
 
-  #checkStep ({ id, event, term, rollout }: Update, entry: Entry): void {
+  #checkStep ({ id, state, event, term, rollout }: Update, entry: Entry): void {
     const { type = 'progress', ring = '', identity } = event ?? {}
     const name = `${type} ${ring}`.trim()
     const earlier = this.#steps.get(id) ?? []
@@ -94,6 +94,10 @@ export class RolloutCheck implements Check {
     if (identity === undefined && type !== 'aborted' && term !== entry.term) {
       throw new Violation('no step of an old leader', `rollout ${id} has "${name}" from term ${term} in term ${entry.term}`)
     }
+    const isReturn = state === 'aborted' && event === undefined && earlier.at(-1) === 'aborted'
+    // The last wave of a withdrawal is the last step.
+    if (isReturn && rollout!.withdrawal === undefined) this.#steps.set(id, [...earlier, 'returned'])
+    if (isReturn) return
     const endsWatch = rollout?.outcome !== undefined
     const hasEnded = earlier.includes('aborted') || earlier.includes('finished')
     const isOrdered = orderedTypes.includes(type)

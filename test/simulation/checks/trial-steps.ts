@@ -7,8 +7,12 @@ import { Violation } from '../../support/consistency/violation.ts'
 import type { TrialProcess, TrialProcesses } from '../clients/trial-processes.ts'
 import type { Environment } from '../environment/environment.ts'
 import type { SimNode } from '../nodes/node.ts'
+import { rolloutMillis } from '../nodes/rollouts.ts'
 import type { Check } from './check.ts'
 import { stepsOf } from './rollouts.ts'
+
+/** The look behind a step can have missed a younger confirmation. */
+const settledMs = 5000
 
 /** Checks which processes a step picks, and on what evidence, when the first node applies it. */
 export class TrialStepCheck implements Check {
@@ -16,6 +20,8 @@ export class TrialStepCheck implements Check {
   readonly #processes: TrialProcesses
   /** By the id of the rollout. */
   readonly #trials = new Map<number, Trial | undefined>()
+  /** By the id of the rollout: the places of its last step that had some. */
+  readonly #places = new Map<number, Trial['places']>()
   #index = 0
 
   constructor (env: Environment, processes: TrialProcesses) {
@@ -35,6 +41,9 @@ export class TrialStepCheck implements Check {
   #checkStep ({ id, event }: Update, rollout: Rollout): void {
     const [before, after] = [this.#trials.get(id), rollout.trial]
     this.#trials.set(id, after)
+    if (rollout.withdrawal !== undefined) this.#checkReturn(id, rollout)
+    const served = after ?? rollout.withdrawal
+    if (served !== undefined) this.#places.set(id, served.places)
     if (event?.type === 'retried' && after !== undefined) throw new Violation('no trial left', `rollout ${id} keeps its trial for a retry`)
     if (after === undefined) return
     const isWave = after.waves > (before?.waves ?? 0)
@@ -42,6 +51,26 @@ export class TrialStepCheck implements Check {
     this.#checkSizes(id, rollout, before, isWave)
     if (before === undefined || !(isWave || ['stage-confirmed', 'stage-passed', 'finished'].includes(event?.type ?? ''))) return
     for (const places of Object.values(before.places)) this.#checkEvidence(`${id}.${after.revision}`, places)
+  }
+
+  /** A withdrawal only shrinks. At most a quarter of the processes that have long run with it return together. */
+  #checkReturn (id: number, { trial, withdrawal }: Rollout): void {
+    const fail = (text: string): never => { throw new Violation('waves of a withdrawal', `rollout ${id} ${text}`) }
+    const before = this.#places.get(id) ?? {}
+    const kept = Object.values(withdrawal!.places).flat()
+    this.#env.counts.add('withdrawal steps')
+    if (trial !== undefined) fail('starts a trial during its withdrawal')
+    if (kept.some((place) => !Object.values(before).flat().includes(place))) fail('adds a place to its withdrawal')
+    for (const [program, places] of Object.entries(before)) {
+      const processes = places.map((place) => this.#processesOf(place).at(-1)!)
+      // After an end, the program can count as broken.
+      if (processes.some(({ end }) => end !== undefined)) continue
+      const isSettled = ({ confirmed, trialAt = Infinity }: TrialProcess): boolean => (
+        confirmed.has(`${id}.${withdrawal!.revision}`) && trialAt < rolloutMillis(this.#env) - settledMs)
+      const returned = processes.filter((process, at) => !kept.includes(places[at]!) && isSettled(process))
+      const quarter = Math.max(1, Math.floor(processes[0]!.program.size / 4))
+      if (returned.length > quarter) fail(`restarts ${returned.length} healthy processes of ${program}`)
+    }
   }
 
   /** One process comes first, then one of each program, then at most a quarter at a time, up to the percentage. */

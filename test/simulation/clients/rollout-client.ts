@@ -75,8 +75,8 @@ export class RolloutClient {
 
   /** Describes a rollout, a watch or a trial that has not ended, or is null. */
   get blocker (): string | null {
-    const { active, watched } = this.#cluster.ahead.machine.database.proposals
-    const [record] = [...active.values(), ...watched.values()]
+    const { active, watched, withdrawing } = this.#cluster.ahead.machine.database.proposals
+    const [record] = [...active.values(), ...watched.values(), ...withdrawing.values()]
     if (record === undefined) return this.#processes?.blocker ?? null
     return `rollout ${record.id} is still at ${JSON.stringify(record.events.at(-1))}`
   }
@@ -110,7 +110,8 @@ export class RolloutClient {
     const [watched] = database.proposals.watched.values()
     if (watched !== undefined && this.#overwrites(watched)) return write(put(parent, 'contested', `emergency ${events.now}`))
     if (faultsEnded) return null
-    const version = events.now < this.#upgradeMicros ? 3 : 4
+    const lastVersion = this.#processes === null ? 4 : 5
+    const version = events.now < this.#upgradeMicros ? 3 : lastVersion
     if (database.clusterVersion < version) return { kind: 'cluster-version', version }
     if (database.settings.healthChecks === undefined) return { kind: 'settings', settings: { healthChecks: [healthCheck] } }
     if (database.catalog.tenant(parent) === null) return write(...places, ...this.#processes === null ? [] : services)

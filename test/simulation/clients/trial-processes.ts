@@ -1,4 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
+import { isWithdrawing, withdrawalStartOf } from '../../../model/proposal-record.ts'
+import { servedTrialOf } from '../../../model/rollout-record.ts'
+import { picksOf, trialPartOf } from '../../../model/trial.ts'
 import type { End } from '../../../model/verdict/types.ts'
 import type { Scope } from '../../../plugins/consumers/inquiries.ts'
 import type { Member } from '../../../plugins/consumers/members.ts'
@@ -192,17 +195,22 @@ export class TrialProcesses {
 
   /** A picked process has exactly the differences that it could read after the write. Others have no trial. */
   async #checkTrial ({ pick, program }: TrialProcess, trial: SentTrial, database: Database): Promise<void> {
-    const record = [...database.proposals.active.values()].find(({ rollout }) => (
-      Object.values(rollout!.trial?.places ?? {}).flat().some((place) => place.split(' ').at(-1) === pick)))
-    const id = record === undefined ? null : `${record.id}.${record.rollout!.trial!.revision}`
-    if (trial.id !== id) throw new Violation('trials of picked processes', `${pick} has the trial ${trial.id} instead of ${id}`)
-    if (record === undefined) return
+    const records = [...database.proposals.byId.values()]
+    const record = records.find(({ rollout }) => picksOf(servedTrialOf(rollout)).has(pick))
+    const assertId = (id: string | null): void => {
+      if (trial.id !== id) throw new Violation('trials of picked processes', `${pick} has the trial ${trial.id} instead of ${id}`)
+    }
+    if (record === undefined) return assertId(null)
     const committed = this.#changes.filter(({ revision }) => revision <= database.revision)
     const { changes } = await readProposalContent(database.store, record.id)
     // A later write of a key wins, until the leader aborts the rollout.
     const later = committed.filter(({ revision }) => revision > record.events[0]!.revision)
     const pending = changes.filter(({ tenant, key }) => (
       key === undefined || !later.some((each) => each.tenant === tenant && each.key === key)))
+    const canHideWrite = pending.length < changes.length || changes.some(({ key }) => key === undefined)
+    const isAfterAbort = isWithdrawing(record) && database.revision > withdrawalStartOf(record).revision
+    if (isAfterAbort && canHideWrite) return assertId(null)
+    assertId(trialPartOf(record.id, servedTrialOf(record.rollout)!))
     const before = valuesOf(committed, program)
     const expected = differencesOf(before, valuesOf([...committed, ...pending.map(lineOf)], program))
     const found = describeLines(trial.lines, before)

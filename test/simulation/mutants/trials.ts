@@ -45,7 +45,7 @@ export const trialMutants: readonly Mutant[] = [
     name: 'a trial changes without a revision',
     mistake: 29,
     edits: [
-      { file: step, find: 'trial?.steps !== record.rollout!.trial?.steps', replace: '!trial !== !record.rollout.trial' },
+      { file: step, find: 'servedTrialOf(rollout)?.steps !== servedTrialOf(record.rollout)?.steps', replace: '!servedTrialOf(rollout) !== !servedTrialOf(record.rollout)' },
       { file: 'plugins/trials/delivery.ts', find: 'isDue: () => {', replace: 'isDue: () => { this.#readTrials()' },
     ],
     seed: 17,

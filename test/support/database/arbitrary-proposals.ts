@@ -1,7 +1,8 @@
 import { Problem } from '../../../model/problem.ts'
+import type { ProposalRecord } from '../../../model/proposal-record.ts'
 import { withoutTrial } from '../../../model/rollout-record.ts'
 import type { Command, CommandDraft, Operation, WriteDraft } from '../../../model/types.ts'
-import { abortWrite, conditionalWrite, finalWrite, stepWrite } from '../../../plugins/proposals/step-writes.ts'
+import { abortAtOnceWrite, abortWrite, conditionalWrite, finalWrite, stepWrite } from '../../../plugins/proposals/step-writes.ts'
 import { planOverrides } from '../../../plugins/proposals/stages.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { readMark } from '../../../storage/read/marks.ts'
@@ -32,7 +33,7 @@ const advance = fc.boolean().map((aborts): Plan => async (database) => {
   return conditionalWrite(record, content, { state: 'running', event: { type: 'stage-started', ring } }, then)
 })
 
-export const trialAction = fc.constantFrom('ring', 'wave', 'wave', 'wave', 'progress', 'retry', 'abort', 'finish')
+export const trialAction = fc.constantFrom('ring', 'wave', 'wave', 'wave', 'progress', 'retry', 'abort', 'finish', 'abort at once')
 
 export type TrialAction = typeof trialAction extends fc.Arbitrary<infer Action> ? Action : never
 
@@ -46,11 +47,14 @@ export function startTrial (database: Database): Promise<WriteDraft> {
 
 /** Returns a step of the newest rollout from `startTrial`, or starts one if none is active. */
 export async function trialStep (database: Database, action: TrialAction): Promise<WriteDraft> {
+  const [withdrawing] = database.proposals.withdrawing.values()
+  if (withdrawing !== undefined) return returnStep(withdrawing)
   const record = [...database.proposals.active.values()].findLast(({ rollout }) => rollout?.stages.length === 2)
   if (record === undefined) return await startTrial(database)
   const rollout = record.rollout!
   const content = await readProposalContent(database.store, record.id)
   if (action === 'abort') return abortWrite(record, 'rejected')
+  if (action === 'abort at once') return abortAtOnceWrite(record, 'unhealthy')
   if (action === 'finish') return finalWrite(record, content, { state: 'applied', event: { type: 'finished' } })
   if (action === 'progress' || (action === 'ring' && rollout.overrides > 0)) {
     return stepWrite(record, { state: 'running', rollout: { ...rollout, waitedMs: record.version } })
@@ -66,8 +70,22 @@ export async function trialStep (database: Database, action: TrialAction): Promi
   return stepWrite(record, { state: 'running', rollout: { ...rollout, trial } })
 }
 
-const trialPlans = fc.array(trialAction, { minLength: 2, maxLength: 5 }).map((actions): Plan[] => (
-  [async () => version4, ...actions.map((action): Plan => (database) => trialStep(database, action))]))
+/** Removes one place of a withdrawal. */
+function returnStep (record: ProposalRecord): WriteDraft {
+  const { withdrawal, ...rollout } = record.rollout!
+  const picks = withdrawal!.places['1 web']!.slice(1)
+  const rest = { ...withdrawal!, steps: withdrawal!.steps + 1, places: { '1 web': picks } }
+  const next = picks.length > 0 ? { ...rollout, withdrawal: rest } : rollout
+  return stepWrite(record, { state: record.state, rollout: next })
+}
+
+/** Version 5 withdraws a trial in waves. */
+export const trialVersion = fc.constantFrom(4, 5).map((version) => ({ kind: 'cluster-version', version } as const))
+
+const trialActions = fc.array(trialAction, { minLength: 2, maxLength: 5 })
+
+const trialPlans = fc.tuple(trialVersion, trialActions).map(([version, actions]): Plan[] => (
+  [async () => version, ...actions.map((action): Plan => (database) => trialStep(database, action))]))
 
 /** The proposal can be active, erased or missing. */
 const erasure = fc.nat({ max: 2 }).map((age): Plan[] => [

@@ -28,6 +28,14 @@ export const pace = [
     await script.after('stage-started', 1)
     script.setProcesses(parent, { probe: undefined })
   }),
+  scenario('a slow start does not pause the rollout', withTrials, async (script) => {
+    script.setProcesses(parent, { values: 'late' })
+    await script.start('25%:5')
+    await script.after('stage-started')
+    script.setProcesses('picked', { probe: starting })
+    await script.pass(100)
+    script.setProcesses(parent, { values: 'applied', probe: undefined })
+  }),
   scenario('a wave waits for the wave of another rollout', withTrials, async (script) => {
     script.leader.processes.all[1]!.values = 'late'
     await script.start('25%:8')
