@@ -26,13 +26,22 @@ spec:
     - name: nginx
       # This image keeps its process id in /tmp/nginx.pid.
       image: nginxinc/nginx-unprivileged:1.28
+      readinessProbe:
+        httpGet: { path: /, port: 8080 }
       volumeMounts:
         - { name: files, mountPath: /etc/nginx/conf.d, readOnly: true }
         - { name: tmp, mountPath: /tmp }
     - name: sync
       # For --check 'nginx -t', use an image that contains both programs.
       image: changewell:0.5.0
-      args: [sync, acme/production/nginx, /etc/nginx/conf.d, --cache, /cache, --exec, 'kill -HUP "$(cat /tmp/nginx.pid)"']
+      args:
+        - sync
+        - acme/production/nginx
+        - /etc/nginx/conf.d
+        - --cache
+        - /cache
+        - --exec=kill -HUP "$(cat /tmp/nginx.pid)"
+        - --ready=http://127.0.0.1:8080/
       env: *env
       volumeMounts: *mounts
   volumes:
