@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { test } from 'tap'
+import type { CommandResult } from '../app/command.ts'
 import { objectsIn } from '../deploy/objects.ts'
 import { blocksOf } from '../docs/code.ts'
 import { program } from '../support/build.ts'
@@ -84,7 +85,7 @@ test('the commands for systemd and Kubernetes write the files and reload nginx',
 })
 
 /** Returns the exit code and the messages of the rollout. */
-async function rollOut (site: Site, key: string, value: string, stages: string): Promise<{ code: number | null, stderr: string }> {
+async function rollOut (site: Site, key: string, value: string, stages: string): Promise<CommandResult> {
   const { stdout } = await site.run(['put', config, key, JSON.stringify(value), '--stages', stages])
   return await site.run(['rollouts', 'wait', stdout.trim(), '--timeout', '120s'])
 }

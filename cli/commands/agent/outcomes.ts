@@ -13,6 +13,8 @@ export interface Attempt extends Values, OpenedValues {
   trial: string | null
   /** The newest revision with these values. Undefined if they replace rejected ones, and so get no report. */
   confirms?: number | undefined
+  /** True if the program has got these values as a trial. */
+  wasTrial?: boolean
 }
 
 /** How `run` ends. With a failure and without `endedBy`, it blames the values. */

@@ -85,10 +85,8 @@ export class Supervisor {
   }
 
   async #handleStart (): Promise<void> {
-    const attempt = this.#attempt!
     this.#hasWorked = true
-    if (attempt.trial === null) await this.#fallback.confirmed(attempt)
-    if (attempt.confirms !== undefined) this.#subscription.confirm(attempt.confirms)
+    await this.#confirm(this.#attempt!)
     if (this.#suspect !== undefined) this.#reject(this.#suspect, true)
     this.#suspect = undefined
   }
@@ -180,12 +178,17 @@ export class Supervisor {
 
   /** The program already has these values. */
   async #keep (attempt: Attempt): Promise<void> {
-    const { revision, trial } = this.#attempt!
+    const running = this.#attempt!
     // The revision of a failure determines the trial in its report.
-    this.#attempt = attempt.trial === trial ? { ...attempt, revision } : attempt
-    if (!this.#service.hasStarted || !this.#service.isRunning) return
-    if (attempt.trial === null && trial === null) await this.#fallback.confirmed(attempt)
-    if (attempt.trial === null && trial !== null) await this.#fallback.proved(attempt)
+    const { revision } = attempt.trial === running.trial ? running : attempt
+    const wasTrial = running.wasTrial === true || running.trial !== null
+    this.#attempt = { ...attempt, revision, wasTrial }
+    if (this.#service.hasStarted && this.#service.isRunning) await this.#confirm({ ...attempt, wasTrial })
+  }
+
+  async #confirm (attempt: Attempt): Promise<void> {
+    const fallback = this.#fallback
+    if (attempt.trial === null) await (attempt.wasTrial ? fallback.proved(attempt) : fallback.confirmed(attempt))
     if (attempt.confirms !== undefined) this.#subscription.confirm(attempt.confirms)
   }
 
