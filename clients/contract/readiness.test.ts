@@ -61,6 +61,15 @@ class Probed extends Instance {
     await waitFor(async () => await this.probes() >= count, `${count} probes`, 60)
   }
 
+  /** Writes a value, with which the probe fails. No probe fails before, even if the write is slow. */
+  async breakWith (value: unknown): Promise<number> {
+    await this.probed(await this.answer('hang') + 1)
+    const revision = await this.tenant.put('key', value)
+    await this.replica.reached(revision)
+    await this.answer('throw')
+    return revision
+  }
+
   inState (state: string): Promise<ConsumerReport> {
     return this.reported(({ readiness }) => readiness?.state === state)
   }
@@ -123,11 +132,9 @@ testClients('is unready after the timeout of its start', async (t, adapter) => {
 })
 
 testClients('times out after a bad change, although further changes follow', async (t, adapter) => {
-  const probed = await Probed.ready(t, adapter, { readyTimeoutMs: 4000 })
+  const probed = await Probed.ready(t, adapter, { readyTimeoutMs: 10_000 })
   const { length } = probed.reports
-  await probed.answer('throw')
-  const revision = await probed.tenant.put('key', 'bad')
-  await probed.inState('starting')
+  const revision = await probed.breakWith('bad')
   let last = revision
   await waitFor(async () => {
     last = await probed.tenant.put('other', last)
@@ -166,6 +173,16 @@ testClients('confirms no change with a probe that has run during its listeners',
   t.ok((await probed.nextReport()).revision < revision)
   await probed.answer('pass')
   await t.resolves(probed.reported((report) => report.revision >= revision))
+})
+
+testClients('confirms no rejected revision while the probe of the next step fails', async (t, adapter) => {
+  const probed = await Probed.ready(t, adapter)
+  const revision = await probed.tenant.put('key', 'eighty')
+  await probed.reported((report) => report.revision >= revision)
+  await probed.replica.call('reject', { revision, reason: 'not a number' })
+  await probed.breakWith(80)
+  const report = await probed.inState('starting')
+  t.strictSame([report.revision < revision, report.rejected], [true, undefined])
 })
 
 testClients('confirms the start and the end of a trial only after a probe', async (t, adapter) => {
