@@ -62,10 +62,12 @@ class Probed extends Instance {
   }
 
   /** Writes a value, with which the probe fails. No probe fails before, even if the write is slow. */
-  async breakWith (value: unknown): Promise<number> {
-    await this.probed(await this.answer('hang') + 1)
-    const revision = await this.tenant.put('key', value)
+  async break (): Promise<number> {
+    await this.replica.call('listen', { fault: 'hangOnBad' })
+    const revision = await this.tenant.put('key', 'bad')
     await this.replica.reached(revision)
+    await this.probed(await this.answer('hang') + 1)
+    await this.replica.call('resume')
     await this.answer('throw')
     return revision
   }
@@ -134,7 +136,7 @@ testClients('is unready after the timeout of its start', async (t, adapter) => {
 testClients('times out after a bad change, although further changes follow', async (t, adapter) => {
   const probed = await Probed.ready(t, adapter, { readyTimeoutMs: 10_000 })
   const { length } = probed.reports
-  const revision = await probed.breakWith('bad')
+  const revision = await probed.break()
   let last = revision
   await waitFor(async () => {
     last = await probed.tenant.put('other', last)
@@ -180,26 +182,30 @@ testClients('confirms no rejected revision while the probe of the next step fail
   const revision = await probed.tenant.put('key', 'eighty')
   await probed.reported((report) => report.revision >= revision)
   await probed.replica.call('reject', { revision, reason: 'not a number' })
-  await probed.breakWith(80)
+  await probed.break()
   const report = await probed.inState('starting')
   t.strictSame([report.revision < revision, report.rejected], [true, undefined])
 })
 
 testClients('confirms the start and the end of a trial only after a probe', async (t, adapter) => {
-  const probed = await Probed.ready(t, adapter)
+  const probed = await Probed.open(t, adapter, 'pass', { consumer: { manual: true } })
+  await probed.replica.call('confirm', { revision: (await probed.replica.status()).revision })
   await listed(node.url, probed.tenant.name, ({ state }) => state === 'current')
-  await probed.answer('throw')
-  const rollout = await Rollout.start(t, probed.tenant, [{ key: 'first', data: 2 }])
-  t.strictSame(await probed.changes(), ['settings/first: 2'])
-  t.equal((await probed.nextReport()).trial, undefined)
-  await probed.answer('pass')
-  const { trial } = await probed.reported((report) => report.trial !== undefined)
+  /** Returns the reported trial while the probe fails with the next step. */
+  const failWith = async (change: string): Promise<string | undefined> => {
+    t.strictSame(await probed.changes(), [change])
+    await probed.answer('throw')
+    await probed.replica.call('confirm', { revision: probed.stepRevision })
+    const { trial } = await probed.reported(({ readiness }) => readiness?.state !== 'ready')
+    await probed.answer('pass')
+    return trial
+  }
 
-  await probed.answer('throw')
+  const rollout = await Rollout.start(t, probed.tenant, [{ key: 'first', data: 2 }])
+  t.equal(await failWith('settings/first: 2'), undefined)
+  const { trial } = await probed.reported((report) => report.trial !== undefined)
   await rollout.end('abort')
-  t.strictSame(await probed.changes(), ['settings/first: 1'])
-  t.equal((await probed.nextReport()).trial, trial)
-  await probed.answer('pass')
+  t.equal(await failWith('settings/first: 1'), trial)
   t.ok((await probed.reported((report) => report.trial === undefined)).revision >= probed.stepRevision)
 })
 
@@ -292,7 +298,8 @@ testClients('repeats each refused report without the new fields', async (t, adap
   await waitFor(() => received.some((report) => !isNew(report)), 'an accepted report')
   const revision = await tenant.put('key', 1)
   await waitFor(() => received.some((report) => !isNew(report) && report.revision >= revision), 'a confirmation')
-  matches(t, received.find((report) => report.revision >= revision), { job: true, readiness: { state: 'ready' } })
+  const confirmation = received.findIndex((report) => !isNew(report) && report.revision >= revision)
+  matches(t, received[confirmation - 1], { job: true, readiness: { state: String } }, 'it has tried all fields again')
   await replica.call('fail', { revision, reason: 'cannot listen' })
   matches(t, received.at(-1), { stopped: true, rejected: { revision } })
   t.notOk(isNew(received.at(-1)))

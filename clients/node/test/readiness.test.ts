@@ -2,7 +2,7 @@ import { json } from 'node:stream/consumers'
 import Fastify from 'fastify'
 import t from 'tap'
 import { matches } from '../../../test/support/matches.ts'
-import { keysPath, startNodeWithCollection } from '../../../test/support/node.ts'
+import { startNodeWithCollection } from '../../../test/support/node.ts'
 import { waitFor } from '../../../test/support/wait-for.ts'
 import { problem, respond } from '../../contract/fault-proxy.ts'
 import { collectReports, interceptReports } from '../../contract/reports.ts'
@@ -27,20 +27,6 @@ t.test('calls the function only after Fastify has the replica, and aborts it at 
   await waitFor(() => calls.length > 0, 'a call')
   await app.close()
   matches(t, calls, [{ state: 'current', signal: { aborted: true } }])
-})
-
-t.test('confirms no rejected revision while the probe of the next step fails', async (t) => {
-  const { proxy, reports } = await collectReports(t, node.url)
-  let isReady = true
-  const replica = await openReplica({ url: proxy.url, tenant, consumer: { ready: () => isReady } })
-  t.teardown(() => replica.close())
-  const { revision } = (await node.put(`${keysPath}/port`, { data: 'eighty' })).body
-  await waitFor(() => reports.at(-1)?.revision >= revision, 'the confirmation')
-  replica.reject(revision, 'not a number')
-  replica.once('change', () => { isReady = false })
-  await node.put(`${keysPath}/port`, { data: 80 })
-  await waitFor(() => reports.at(-1).readiness.state === 'starting', 'a failed probe')
-  matches(t, reports.at(-1), { revision: revision - 1, rejected: undefined })
 })
 
 t.test('reports the readiness and the end that a command passes', async (t) => {
