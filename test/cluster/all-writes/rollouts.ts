@@ -117,7 +117,7 @@ export const rollouts = {
     await team.import([team.put('A', 'fixed')], {}, emergency)
     await team.until(overlapped, 'aborted')
     await site.send('POST', `/rollouts/${stopped}/abort`, {})
-    await team.until(await team.roll('MODE', endless), 'aborted')
+    await team.until(await team.roll('MODE', [{ ring: '100%', seconds: 1 }]), 'aborted')
   },
 
   async * retry (team) {
