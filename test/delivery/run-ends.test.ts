@@ -140,7 +140,7 @@ for (const options of [[], ['--no-cache']]) {
     await confirmsTrial()
     endWith('new', 0)
     matches(t, await second.ended, { code: 0, stdout: 'old\nnew\n' })
-    t.strictSame(await lastEnd(), finished)
+    t.strictSame(await lastEnd(), options.length === 0 ? { failed: false, endedBy: undefined } : finished)
   })
 }
 

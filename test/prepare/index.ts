@@ -1,5 +1,6 @@
 /* Entry point of `npm run test:prepare`. Downloads and builds what tests need, unless it is already in `.cache`. */
 import { languages } from '../../clients/contract/languages.ts'
+import { actuatorJars } from './actuator.ts'
 import { consulPrograms, goFlagd, goLibraries } from './go.ts'
 import { mavenRepository, micronautJars, nimbusJars, springBootJars, springConsulJars } from './maven.ts'
 import { commonJsTools, nodeFlagd, nodeFrameworks } from './npm.ts'
@@ -10,7 +11,8 @@ import { previousBuild, version1Build, version2Build, version3Build } from './re
 /** The lists run in parallel. Each tool has one list, because Maven does not lock its cache. */
 const ecosystem = [
   [previousBuild, version3Build, version2Build, version1Build, nodeFrameworks, nodeFlagd, commonJsTools, pythonFlagd],
-  [nimbusJars, springConsulJars, micronautJars, mavenRepository, ...Object.values(springBootJars)],
+  [nimbusJars, springConsulJars, micronautJars, mavenRepository, ...Object.values(springBootJars),
+    ...Object.values(actuatorJars)],
   [goLibraries, consulPrograms, goFlagd],
 ]
 

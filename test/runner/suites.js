@@ -89,8 +89,8 @@ const long = {
   'test/connections': ['node-internals'],
   'test/consul': ['blocking', 'keys', 'outage'],
   'test/delivery': [
-    'confirmation', 'consumers', 'messages', 'run-failures', 'scripts', 'streams', 'sync', 'sync-repair', 'trials',
-    'wait',
+    'confirmation', 'consumers', 'messages', 'run-ends', 'run-failures', 'run-ready', 'scripts', 'streams', 'sync',
+    'sync-repair', 'trials', 'wait',
   ],
   'test/discovery': ['broken-provider', 'settings'],
   'test/fairness': ['limits'],

@@ -62,7 +62,8 @@ export class Outcomes {
     if (hasFinished) {
       // The next run of a job must not get the values of this one.
       await fallback.clear()
-      return { exit: end, endedBy: 'program' }
+      // The cluster forgets the previous run after an hour, and would take this end for a new one.
+      return this.#lastEnd.hasFinished === true ? { exit: end } : { exit: end, endedBy: 'program' }
     }
     const reason = service.explain(`${service.name} failed (${causeOf(end)})`)
     // A crash withdraws no confirmation.

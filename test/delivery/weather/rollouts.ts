@@ -1,3 +1,4 @@
+import { supportedClusterVersion } from '../../../model/cluster-version.ts'
 import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
 import { hasStarted, type StageRequest } from '../../../model/rollout-record.ts'
 import { refusedParts } from '../../../model/trial.ts'
@@ -92,7 +93,7 @@ export class Rollouts implements Feed {
     const then: Operation[] = [{ type: 'tenant-create', tenant: place.tenant }, { type: 'collection-create', ...place }, put('old')]
     if (options.isInRing) then.push({ type: 'tenant-create', tenant: ringTenant, ring: true })
     await rollouts.#apply({ kind: 'bootstrap', clusterId: 'weather' })
-    await rollouts.#apply({ kind: 'cluster-version', version: 4 })
+    await rollouts.#apply({ kind: 'cluster-version', version: supportedClusterVersion })
     await rollouts.#apply({ kind: 'write', compare: [], then })
     return rollouts
   }

@@ -183,7 +183,7 @@ export class Instance {
     if (isFirst || isUnderRun) {
       this.#isSwitching = !isFirst && (this.#isSwitching || this.#now >= this.#readyAt)
       this.#readyAt = this.#now + startMs * (0.7 + 0.6 * random.number())
-      if (this.#report.readiness!.state === 'ready') this.#report.readiness = { state: 'starting' }
+      this.#report.readiness = { state: 'starting' }
     }
     this.#service.countDown()
     this.#probeAfter(10)
