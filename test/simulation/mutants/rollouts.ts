@@ -44,7 +44,7 @@ export const rolloutMutants: readonly Mutant[] = [
           .filter((key) => workspace.keyState({ tenant: ring.id, collection: id, key }).dataBytes > 0)
           .map((key) => ({ type: 'delete', tenant: ring.name, collection: name, key }))))),`,
     }],
-    seed: 190,
+    seed: 208,
     invariant: 'overrides of others stay',
   },
   {
@@ -58,7 +58,7 @@ export const rolloutMutants: readonly Mutant[] = [
     name: 'the undo of a last write overwrites a later write',
     mistake: 27,
     edits: [{ file: 'plugins/rollouts/last-write.ts', find: 'compare: undo.compare,', replace: '' }],
-    seed: 604,
+    seed: 640,
     invariant: 'later writes stay',
   },
   {
