@@ -58,7 +58,7 @@ export const rolloutMutants: readonly Mutant[] = [
     name: 'the undo of a last write overwrites a later write',
     mistake: 27,
     edits: [{ file: 'plugins/rollouts/last-write.ts', find: 'compare: undo.compare,', replace: '' }],
-    seed: 640,
+    seed: 622,
     invariant: 'later writes stay',
   },
   {
@@ -72,7 +72,7 @@ export const rolloutMutants: readonly Mutant[] = [
     name: 'a node that does not respond causes the undo of a last write',
     mistake: 27,
     edits: [{ file: 'model/rollout/decide.ts', find: "if (result === 'bad')", replace: "if (result === 'bad' || guarded.gaps.length > 0)" }],
-    seed: 694,
+    seed: 352,
     invariant: 'result of the watch',
   },
 ]

@@ -69,7 +69,8 @@ export class NodeRollouts {
       }),
       judge: (_, query) => delayed(judge({
         ...consumers.facts(database.catalog, query),
-        ...isUnreachable() && { processes: [], gaps },
+        // Few rollouts reach their last write before the end of the faults.
+        ...(query.isLeased === true ? isUnreachable() : random.chance(0.05)) && { processes: [], gaps },
       }, query)),
       viewTrial,
       checkHealth: () => delayed(isUnreachable() ? { result: 'unknown', reason: 'no response' } : { result: 'good' }),
