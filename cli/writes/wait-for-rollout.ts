@@ -1,7 +1,7 @@
 import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ProposalSummary, RolloutDetails } from '../../presentation/responses.ts'
-import { countsOf, countsText, isInWaves } from '../../presentation/rollout-progress.ts'
+import { countsText, isInWaves, markCountsOf } from '../../presentation/rollout-progress.ts'
 import { countText } from '../../lib/amounts.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
@@ -182,7 +182,7 @@ class Progress {
 
   #showRunning (rollout: RolloutDetails): void {
     const { stages, programs = [] } = rollout
-    const instances = programs.length === 0 ? '' : `, instances: ${countsText(countsOf(programs))}`
+    const instances = programs.length === 0 ? '' : `, instances: ${countsText(markCountsOf(programs))}`
     if (isInWaves(rollout)) {
       return this.#showStatus(`waves${instances}`, `the rest follows in waves${instances}`)
     }
