@@ -32,7 +32,8 @@ export function warningsOf ({ result, ended, ignored }: Verdict): string[] {
     warnings.push(`${count(ended.count, 'consumer')} ended during the wait:${findingsText(ended)}`)
   }
   if (ignored.count > 0) {
-    const noun = hasRejection(ignored) || hasUnready(ignored) ? 'unwell consumer' : 'silent or failed consumer'
+    const isUnwell = hasRejection(ignored) || hasUnready(ignored)
+    const noun = isUnwell ? 'unwell consumer' : 'silent or failed consumer'
     warnings.push(`ignored ${count(ignored.count, noun)}:${findingsText(ignored)}`)
   }
   return warnings

@@ -182,7 +182,8 @@ class Progress {
 
   #showRunning (rollout: RolloutDetails): void {
     const { stages, programs = [] } = rollout
-    const instances = programs.length === 0 ? '' : `, instances: ${countsText(markCountsOf(programs))}`
+    const counts = countsText(markCountsOf(programs))
+    const instances = programs.length === 0 ? '' : `, instances: ${counts}`
     if (isInWaves(rollout)) {
       return this.#showStatus(`waves${instances}`, `the rest follows in waves${instances}`)
     }
