@@ -182,8 +182,8 @@ class Progress {
 
   #showRunning (rollout: RolloutDetails): void {
     const { stages, programs = [] } = rollout
-    const counts = countsText(markCountsOf(programs))
-    const instances = programs.length === 0 ? '' : `, instances: ${counts}`
+    const marks = countsText(markCountsOf(programs))
+    const instances = programs.length === 0 ? '' : `, instances: ${marks}`
     if (isInWaves(rollout)) {
       return this.#showStatus(`waves${instances}`, `the rest follows in waves${instances}`)
     }
