@@ -4,22 +4,24 @@ import { runProbedRollout, type ProbedResult } from './probes.ts'
 import { crashHarms, probeHarms, type ServiceHarm } from './service.ts'
 
 async function wrongRuns (
-  harms: readonly ServiceHarm[], count: number, results: Array<ProbedResult['result']>
+  harms: readonly ServiceHarm[], count: number, isRight: (run: ProbedResult) => boolean
 ): Promise<string[]> {
   const runs: ProbedResult[] = []
   for (const size of [2, 8]) for (const seed of seeds(count)) runs.push(await runProbedRollout(seed, size, harms))
-  return runs.filter(({ result, isSplit, hasServed }) => !results.includes(result) || isSplit || !hasServed)
-    .map(({ text }) => text)
+  return runs.filter((run) => !isRight(run) || run.isSplit || !run.hasServed).map(({ text }) => text)
 }
 
-test('completes good changes, while three quarters of each program serve', async (t) => {
-  t.strictSame(await wrongRuns([], 4, ['completed']), [])
+const isTakenBack = ({ result }: ProbedResult): boolean => result === 'aborted' || result === 'undone'
+
+test('completes good changes, unless the goodbyes of a whole program are lost', async (t) => {
+  const isRight = (run: ProbedResult): boolean => run.result === 'completed' || (run.hasLeftSilently && isTakenBack(run))
+  t.strictSame(await wrongRuns([], 4, isRight), [])
 })
 
 test('takes back changes that break a probe, while three quarters serve', async (t) => {
-  t.strictSame(await wrongRuns(probeHarms, 4, ['aborted', 'undone']), [])
+  t.strictSame(await wrongRuns(probeHarms, 4, isTakenBack), [])
 })
 
 test('takes back changes that crash a program, while three quarters serve', async (t) => {
-  t.strictSame(await wrongRuns(crashHarms, 2, ['aborted', 'undone']), [])
+  t.strictSame(await wrongRuns(crashHarms, 2, isTakenBack), [])
 })

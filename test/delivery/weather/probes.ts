@@ -9,6 +9,8 @@ import { Service, type ServiceHarm, type ServiceStyle } from './service.ts'
 export interface ProbedResult extends Pick<RolloutResult, 'result' | 'seconds' | 'isSplit' | 'text'> {
   /** The change has never taken more than a quarter of a program, or one instance. */
   hasServed: boolean
+  /** Goodbyes were lost in a scale-down to zero, so it can look like the death of the program. */
+  hasLeftSilently: boolean
 }
 
 /** Each kind starts now. */
@@ -88,7 +90,9 @@ export async function runProbedRollout (
   const hasServed = [sizeMax, 4, 1].every((each, at) => downs[at]! <= Math.max(1, Math.floor(each / 4)))
   const facts = { seed, styles, stages, stageMs, events, harmed: harmed?.style.name, harm: harmed?.harm, downs }
   const result = resultOf(rollouts.record)
-  return { result, seconds, hasServed, isSplit: isSplit(), text: `${result}: ${rollouts.describeEvents()} ${JSON.stringify(facts)}` }
+  const hasLeftSilently = services.some((each) => each.hasLeftSilently)
+  const text = `${result}: ${rollouts.describeEvents()} ${JSON.stringify(facts)}`
+  return { result, seconds, hasServed, hasLeftSilently, isSplit: isSplit(), text }
 }
 
 function styleOf (random: Random, name: string, size: number): ServiceStyle {

@@ -37,6 +37,8 @@ export class Service {
   /** The most instances that were down together because of the change, or of a restart for it. */
   downMax = 0
   started = 0
+  /** It was scaled to zero while an instance had no connection for its goodbye. */
+  hasLeftSilently = false
   /** The crashes with the change whose successors do not serve yet. */
   #emptied = 0
   #isScaledToZero = false
@@ -66,6 +68,7 @@ export class Service {
 
   scaleToZero (): void {
     this.#isScaledToZero = true
+    this.hasLeftSilently = [...this.instances].some(({ isUpToDate }) => !isUpToDate)
     for (const instance of this.instances) instance.stop()
   }
 
