@@ -172,7 +172,10 @@ function habitOf (
   members: Member[], examinedNow: Program | null, startedAt: number, now: number
 ): Crew['habit'] {
   const earlier = members.filter((member) => wasInControlGroupAt(member, startedAt))
-  const habitAtStart = examineAt(earlier, startedAt, now)?.habit
+  // A program that was between two runs has a habit only as of its last start.
+  const lastStart = earlier.reduce((last, member) => Math.max(last, member.startedAt), -Infinity)
+  const habitAtStart = examineAt(earlier, startedAt, now)?.habit ??
+    examineAt(earlier, lastStart, now)?.habit
   const habit = habitAtStart?.lifeMs === undefined ? examinedNow?.habit : habitAtStart
   if (habit?.lifeMs === undefined) return { unwell: 0 }
   return { unwell: 0, lifeMs: habit.lifeMs, saysGoodbye: habit.saysGoodbye ?? false }
