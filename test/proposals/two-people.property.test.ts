@@ -12,6 +12,7 @@ import { startNode, type ApiResponse, type TestNode } from '../support/node.ts'
 import { routesOf, type DescribedRoute } from '../support/openapi.ts'
 import { Random } from '../support/random.ts'
 import { seeds } from '../support/seed.ts'
+import { waitFor } from '../support/wait-for.ts'
 
 const tenants = ['acme', 'acme/staging', 'acme/production', 'acme/production/canary']
 const admin = bearer('admin')
@@ -91,7 +92,13 @@ class Run {
       const { changes } = (await this.#node.get(`/proposals/${body.id}`, admin)).body
       this.#proposals.set(body.id, { author: person, needsApproval: body.needsApproval, changes })
     }
-    if (url.endsWith('/approve')) this.#proposals.get(body.id)!.approver ??= person
+    if (!url.endsWith('/approve')) return
+    this.#proposals.get(body.id)!.approver ??= person
+    // Otherwise, it would depend on the speed of the machine whether the next request meets the stage.
+    await waitFor(async () => {
+      const { state, stages } = (await this.#node.get(`/proposals/${body.id}`, admin)).body
+      return state !== 'running' || stages[0].state !== 'pending'
+    }, 'the first stage')
   }
 
   #isJustified (change: any, person: Person): boolean {
@@ -146,7 +153,8 @@ class Run {
       keys: [key],
       data: random.below(1000),
       revision: revision ?? 1 + random.below(this.#revision),
-      stages: random.chance(0.3) ? [{ ring: 'canary', seconds: 0 }] : undefined,
+      // Only production has a ring.
+      stages: random.chance(tenant === 'acme/production' ? 0.7 : 0.1) ? [{ ring: 'canary', seconds: 0 }] : undefined,
       message: 'Change',
       reason: 'Why not',
       pattern: '*',
