@@ -51,10 +51,10 @@ export function examine (processes: Process[], facts: Facts, rules: Rules): Prog
 
 /** A job counts only if its last result is a failure with the values, and the run before the write had none. */
 export function examineJob (runs: Process[], { writtenAt }: Facts): Program {
-  const results = runs.filter(({ end, values }) => end?.how === 'left' || end?.how === 'failed' || values === 'rejected')
-    .sort((a, b) => a.reportedAt - b.reportedAt)
+  const hasSucceeded = ({ end }: Process): boolean => end?.how === 'left' && end.by !== 'request'
+  const results = runs.filter((run) => hasSucceeded(run) || run.rejected).sort((a, b) => a.reportedAt - b.reportedAt)
   const wasFailing = results.findLast(({ reportedAt }) => reportedAt < writtenAt)?.rejected !== undefined
-  const last = results.at(-1)
+  const last = results.findLast(({ values }) => values !== 'late')
   const hasFailed = last?.values === 'rejected' && !wasFailing
   return { standings: hasFailed ? [{ state: 'rejects', process: last, wasUnwell: false }] : [], repaired: 0 }
 }

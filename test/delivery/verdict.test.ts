@@ -252,6 +252,8 @@ test('never waits for a job, and counts its failure unless it was already failin
   matches(t, verdictAt(60, [running(), waiting, ended('lost', -20, 5, job)], { ...bake, isStrict: true }), { result: 'good', expected: 1 })
   matches(t, verdictAt(11, [running(), passed, failed]), { result: 'bad', cause: 'failed', keepsWrite: false })
   t.equal(verdictAt(30, [passed, failed, ended('left', 20, 25, job)]).result, 'good', 'a repetition has passed')
+  t.equal(verdictAt(30, [failed, { ...requested(20, 25), ...job }]).result, 'bad', 'a stopped run has not passed')
+  t.equal(verdictAt(30, [failed, ended('left', -5, 25, { ...job, values: 'late' })]).result, 'bad', 'nor has one without the values')
   const failedBefore = ended('failed', -40, -30, { ...job, rejected: { revision: 1, reason: 'no' } })
   t.equal(verdictAt(11, [passed, failedBefore, failed]).result, 'good')
 })
