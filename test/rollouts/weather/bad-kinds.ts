@@ -12,7 +12,6 @@ export const badKinds = {
   lateRejection: {
     name: 'that only the newest instance rejects',
     sizes: [2, 3, 40],
-    state: 'undone',
     exposedMax: (size) => size,
     async prepare (team) {
       await team.add(team.size - 1)

@@ -105,7 +105,7 @@ async function testBad (t: Test, team: Team, kind: BadKind): Promise<void> {
   const { pauseCause } = await team.follow(id, (view) => view.pauseCause === 'recovering')
   if (pauseCause === 'recovering') await revive(team.web)
   const rollout = await team.follow(id)
-  t.equal(rollout.state, kind.state ?? 'aborted', 'the rollout is taken back')
+  t.equal(rollout.state, 'aborted', 'the rollout is taken back')
   await revive(team.web)
   await assertValue(t, team, kind, 'old')
   const exposed = team.web.filter(({ lines }) => lines.some((line) => line !== 'old')).map(({ name }) => name)

@@ -31,6 +31,4 @@ export interface BadKind extends Kind {
   isDeletion?: boolean
   /** Returns how many places of `web` may get the value. Default: the 5 % of the stage. */
   exposedMax?: (size: number) => number
-  /** Default: `aborted`. */
-  state?: 'undone'
 }
