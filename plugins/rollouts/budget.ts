@@ -44,6 +44,17 @@ export class Budget {
     return this.#reserve(record, withoutPicks(wanted, waiting))
   }
 
+  /** Returns true if all moves of a view fit, and then reserves their room. */
+  fitMoves (record: ProposalRecord, view: TrialView): boolean {
+    const stored = picksOf(record.rollout!.trial)
+    const moved = ({ places }: Crew): Unit[] => places.flatMap(({ unit }) => (
+      unit !== undefined && !stored.has(unit.pick) ? [unit] : []))
+    this.#reserved.delete(record.id)
+    if (this.#sort(view, moved).waiting.size > 0) return false
+    this.#reserve(record, view.trial!)
+    return true
+  }
+
   /**
    * Returns a withdrawal without the places that return now, and reserves their room.
    *

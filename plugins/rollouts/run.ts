@@ -8,6 +8,7 @@ import { Tracker } from '../../model/rollout/tracker.ts'
 import {
   transitionOf, transitionOfAdvance, transitionOfPlaces,
 } from '../../model/rollout/transitions.ts'
+import type { Trial } from '../../model/trial.ts'
 import type { WriteDraft } from '../../model/types.ts'
 import { assertNoLateValue } from '../../storage/plan/late-values.ts'
 import { readProposalContent } from '../../storage/read/proposals.ts'
@@ -120,12 +121,20 @@ export class RolloutRun {
       if (this.#record.rollout!.trial === undefined || isRestored) return null
       const view = await this.#context.viewTrial(this.#record)
       const trial = view.fillPlaces()
-      if (trial === null) return view
-      await this.#step(transitionOfPlaces(trial, this.#record, this.#tracker.stage.watch))
+      if (trial !== null) await this.#storePlaces(trial)
+      // A move that must wait stays in the view, so that its process counts as late, and the loss
+      // does not decide the verdict.
+      const moved = view.movePlaces()
+      const canMove = moved !== null && this.#budget.fitMoves(this.#record, view)
+      if (canMove) await this.#storePlaces(moved)
       return view
     } finally {
       for (const resolve of waiters) resolve()
     }
+  }
+
+  async #storePlaces (trial: Trial): Promise<void> {
+    await this.#step(transitionOfPlaces(trial, this.#record, this.#tracker.stage.watch))
   }
 
   async #findFreeze (): Promise<void> {

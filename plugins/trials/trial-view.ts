@@ -32,7 +32,7 @@ export class TrialView {
   readonly #facts: TrialFacts
   /** The start of the trial on the clock of the members. Before the first wave, the present. */
   readonly #startedAt: number
-  /** Undefined before the first wave. Includes the changes of `fillPlaces`. */
+  /** Undefined before the first wave. Includes the changes of the places. */
   #trial: Trial | undefined
 
   constructor (rollout: number, trial: Trial | undefined, facts: TrialFacts) {
@@ -47,24 +47,30 @@ export class TrialView {
   }
 
   /**
-   * Returns the trial after other processes have taken the empty places, or null if none has. Call
+   * Returns the trial after new processes have taken the empty places, or null if none has. Call
    * this first, because it changes `crews`.
    */
   fillPlaces (): Trial | null {
     if (this.#trial === undefined) return null
-    const moved = [...this.#trial.moved]
     let isChanged = false
     for (const crew of this.crews) {
       if (fillWithSuccessors(crew, this.#startedAt)) isChanged = true
-      // A process that seems gone may be on a node about which nothing is known.
-      if (this.gaps.length > 0) continue
-      const moves = moved.filter((program) => program === crew.program).length
-      if (moveTrial(crew, moves, this.#facts.now)) {
-        moved.push(crew.program)
-        isChanged = true
-      }
     }
     if (!isChanged) return null
+    this.#trial = this.trialWith(this.crews)
+    return this.#trial
+  }
+
+  /** Like `fillPlaces`, and after it, but with processes that the trial would restart. */
+  movePlaces (): Trial | null {
+    // A process that seems gone may be on a node about which nothing is known.
+    if (this.#trial === undefined || this.gaps.length > 0) return null
+    const moved = [...this.#trial.moved]
+    for (const crew of this.crews) {
+      const moves = moved.filter((program) => program === crew.program).length
+      if (moveTrial(crew, moves, this.#facts.now)) moved.push(crew.program)
+    }
+    if (moved.length === this.#trial.moved.length) return null
     this.#trial = { ...this.trialWith(this.crews), moved }
     return this.#trial
   }
@@ -144,7 +150,7 @@ export class TrialView {
     return undefined
   }
 
-  /** Undefined before the first wave. Includes the changes of `fillPlaces`. */
+  /** Undefined before the first wave. Includes the changes of `fillPlaces` and `movePlaces`. */
   get trial (): Trial | undefined {
     return this.#trial
   }
