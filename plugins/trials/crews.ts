@@ -43,8 +43,10 @@ export interface Crew {
   opening: Unit[]
   /** Running without a place, and unable to get one. They get only the last write. */
   untried: Array<{ member: Member, cause: UntriedCause }>
-  /** No process can get the trial now, but some are reconnecting or have just become unready. */
-  isAwaited: boolean
+  /** No process runs, but a well one is probably about to reconnect. */
+  isReconnecting: boolean
+  /** No process can get the trial now, but some have only just become unready. */
+  mayRecover: boolean
   /** A quarter of the processes without the trial have crashed or been unready since its start. */
   isDisturbed: boolean
   /** No process runs, and the trial cannot be the cause of the goodbyes. */
@@ -113,9 +115,8 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
 
   const habit = habitOf(members, examined, startedAt, now)
   const others = control.filter(({ sentTrial }) => sentTrial === undefined)
-  const mayRecover = ({ probe }: Member): boolean => (
+  const isNewlyUnready = ({ probe }: Member): boolean => (
     probe?.state === 'unready' && probe.unreadyAt > now - stuckMs)
-  const isReconnecting = running.length === 0 && expectsReturn(examined, now)
   return {
     program: members[0]!.program,
     sample: members[0]!,
@@ -124,7 +125,8 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
     free: fit.filter(({ head }) => !head.isOpening).sort(byPreference),
     opening: fit.filter(({ head }) => head.isOpening),
     untried,
-    isAwaited: isReconnecting || (fit.length === 0 && running.some(mayRecover)),
+    isReconnecting: running.length === 0 && expectsReturn(examined, now),
+    mayRecover: fit.length === 0 && running.some(isNewlyUnready),
     isDisturbed: hasFailures(others, startedAt, habit),
     isScaledToZero: running.length === 0 && haveLeftTogether(members, startedAt),
     habit,

@@ -105,7 +105,7 @@ function canApprove ({ admin, write, approve = [] }: Caller, tenant: string): bo
 
 function pauseAdvice ({ actions, pauseCause }: Proposal): string {
   if (pauseCause === 'other-rollout') return 'It continues when the other rollout has ended.'
-  if (pauseCause === 'recovering') return 'It tries the values again when the programs have recovered.'
+  if (pauseCause === 'recovering') return 'It continues when the programs have recovered.'
   const kept = 'The reached consumers keep the staged values, and the time does not count.'
   // The node offers a pause during a pause only if no person holds the rollout.
   return actions.includes('pause') ? `${kept} It continues when the cause ends.` : kept

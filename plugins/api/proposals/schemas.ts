@@ -60,7 +60,7 @@ const pauseMeanings: Record<PauseCause, string> = {
   'health-unknown': 'the health check has no result',
   'write-failed': 'the next write has failed or timed out, and is retried',
   'other-rollout': 'after an unclear failure, the rollouts for these tenants run one after the other',
-  recovering: 'the second attempt waits until the instances are back',
+  recovering: 'the instances of a program are not ready, or the second attempt waits until they are back',
   frozen: 'a tenant that the write reaches is frozen',
 }
 

@@ -76,10 +76,11 @@ export class TrialAudience implements Audience {
     const { gaps, crews } = this.#view
     // A program whose processes are unknown for the moment would get no canary.
     if (gaps.length > 0) return pauseForGaps(gaps)
-    const awaited = crews.find(({ isAwaited, places }) => isAwaited && places.length === 0)
-    if (awaited !== undefined) {
-      const { name, tenant } = awaited.sample
-      return pauseForGaps([`The instances of ${name} in ${tenant} are reconnecting.`])
+    for (const { sample, places, isReconnecting, mayRecover } of crews) {
+      if (places.length > 0) continue
+      const instances = `instances of ${sample.name} in ${sample.tenant}`
+      if (isReconnecting) return pauseForGaps([`The ${instances} are reconnecting.`])
+      if (mayRecover) return pauseFor('recovering', `the ${instances} are not ready`)
     }
     return isUnderWay(this.#record) ? null : this.#findObstacleToStart()
   }
