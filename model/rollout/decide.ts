@@ -61,6 +61,9 @@ const lastLookMs = 500
 /** The leader stores the times at this interval. A new leader repeats the unstored time. */
 export const timesStoreMs = 30_000
 
+/** Most withdrawals end sooner, and a pause for them would be noise. */
+const silentWaitMs = 5000
+
 /** In these phases, a rollout is aborted after too long a time without progress. */
 const phasesWithDeadline: ReadonlyArray<Phase['name']> = [
   'blocked', 'confirming', 'advancing', 'resuming', 'widening', 'confirmed', 'baking',
@@ -79,9 +82,9 @@ export function decide (phase: Phase, look: Look): Action {
     case 'frozen':
       return waitForThaw(phase.reason, look)
     case 'queued':
-      return pauseOnce(pauseFor('other-rollout', queuedReason), look)
+      return pauseForOther(queuedReason, look)
     case 'clearing':
-      return { type: 'wait', lookAgainMs: lastLookMs }
+      return { ...waitForWithdrawal(look), lookAgainMs: lastLookMs }
     case 'blocked':
       return pauseOnce(phase.pause, look)
     case 'confirming':
@@ -101,6 +104,9 @@ export function decide (phase: Phase, look: Look): Action {
 
 const queuedReason =
   'after an unclear failure, the rollouts for these tenants run one after the other'
+
+const clearingReason = 'some instances still have the values of a failed rollout, ' +
+  'and lose them within ten minutes'
 
 function giveUp (phase: Phase, look: Look): Action {
   const { record, tracker } = look
@@ -167,6 +173,18 @@ function waitForThaw (reason: string, look: Look): Action {
   const hasSameReason = record.events.at(-1)!.reason === shortText(reason)
   if (pauseCauseOf(record) === 'frozen' && hasSameReason) return waitForPerson(look)
   return { type: 'pause', pause: pauseFor('frozen', reason) }
+}
+
+function waitForWithdrawal (look: Look): Action {
+  const waitedMs = look.facts.time - look.record.events.at(-1)!.timestamp
+  return waitedMs < silentWaitMs ? { type: 'wait' } : pauseForOther(clearingReason, look)
+}
+
+/** Two phases share this cause, so the reason also counts. */
+function pauseForOther (reason: string, look: Look): Action {
+  const pause = pauseFor('other-rollout', reason)
+  const hasSameReason = look.record.events.at(-1)!.reason === reason
+  return hasSameReason ? pauseOnce(pause, look) : { type: 'pause', pause }
 }
 
 /** Pauses unless the rollout is paused for this cause. An event for each detail would be noise. */

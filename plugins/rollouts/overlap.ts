@@ -4,6 +4,7 @@ import { hasStarted, labelOf, type Stage } from '../../model/rollout-record.ts'
 import type { Database } from '../../storage/database/database.ts'
 import type { Proposals } from '../../storage/rows/proposals.ts'
 import { areRelated } from '../writes/related.ts'
+import type { RolloutContext } from './context.ts'
 
 /** A rollout waits at most this long for another one, which can belong to another team. */
 const waitMsMax = 3_600_000
@@ -24,12 +25,19 @@ export function waitsForOther (
 }
 
 /**
- * Returns true if a rollout must not start yet, because a withdrawal in its tenants could hide its
- * values, or share the blame with them.
+ * Returns true if a rollout must not start yet, because a withdrawal in one of its programs could
+ * hide its values, or share the blame with them.
  */
-export function waitsForWithdrawal ({ withdrawing }: Proposals, record: ProposalRecord): boolean {
+export async function waitsForWithdrawal (
+  { database, viewTrial }: RolloutContext, record: ProposalRecord
+): Promise<boolean> {
   if (isUnderWay(record)) return false
-  return [...withdrawing.values()].some(({ tenants }) => areRelated(tenants, record.tenants))
+  const programs = new Set([...database.proposals.withdrawing.values()]
+    .filter(({ tenants }) => areRelated(tenants, record.tenants))
+    .flatMap(({ rollout }) => Object.keys(rollout!.withdrawal!.places)))
+  if (programs.size === 0) return false
+  const { crews, gaps } = await viewTrial(record)
+  return gaps.length > 0 || crews.some(({ program }) => programs.has(program))
 }
 
 function startsAttempt ({ type }: ProposalEvent): boolean {

@@ -93,6 +93,7 @@ export class RolloutRun {
     const consumers = await audiences.survey((stage) => tracker.timingOf(stage, lookedAt))
     const hasNewFreezes = database.settings.freezes !== this.#frozen?.list
     if (hasNewFreezes && !isHeld) await this.#findFreeze()
+    const isClearing = await waitsForWithdrawal(this.#context, this.#record)
     const facts: LookFacts = {
       ...consumers,
       lookedAt,
@@ -102,7 +103,7 @@ export class RolloutRun {
       isRestored,
       freeze: this.#frozen?.freeze,
       waitsForOther: waitsForOther(database.proposals, this.#record, time()),
-      waitsForWithdrawal: waitsForWithdrawal(database.proposals, this.#record),
+      waitsForWithdrawal: isClearing,
       hasWithdrawals: database.clusterVersion >= 5,
     }
 

@@ -59,7 +59,7 @@ const pauseMeanings: Record<PauseCause, string> = {
   'no-confirmation': 'a consumer has not confirmed the values for a minute',
   'health-unknown': 'the health check has no result',
   'write-failed': 'the next write has failed or timed out, and is retried',
-  'other-rollout': 'after an unclear failure, the rollouts for these tenants run one after the other',
+  'other-rollout': 'after an unclear failure, the rollouts for these tenants run one after the other; or instances still have the values of a failed rollout',
   recovering: 'the instances of a program are not ready, or the second attempt waits until they are back',
   frozen: 'a tenant that the write reaches is frozen',
 }
