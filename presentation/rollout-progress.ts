@@ -46,6 +46,11 @@ export function isInWaves ({ state, stages = [] }: ProposalSummary): boolean {
   return (state === 'running' || state === 'paused') && stages.every((stage) => stage.state === 'passed' || stage.state === 'skipped')
 }
 
+/** Describes the instances that still have the values after an abort, or before a second attempt. */
+export function returningText (instances: number): string {
+  return `waiting for ${countText(instances, 'instance')} to return to the earlier values`
+}
+
 export function countsOf (programs: readonly RolloutProgram[]): InstanceCounts {
   const sumOf = (state: keyof InstanceCounts): number => programs.reduce((sum, { counts }) => sum + counts[state], 0)
   return Object.fromEntries(instanceStates.map((state) => [state, sumOf(state)])) as InstanceCounts

@@ -18,7 +18,7 @@ export function describeReachedRollout (rollout: ReachedRollout, tenant: string)
     ...commit === undefined ? [] : [withCommitLink(commitText(rollout)!, rollout)],
     ...keyLines(rollout, tenant),
     ...isRolling(rollout) ? waysOut(rollout, tenant) : [],
-    ...state === 'aborted' ? ['The trial has ended, and its values were taken back.'] : [],
+    ...state === 'aborted' ? ['The trial has ended, and its values were not stored.'] : [],
   ]
   return `${[styled('bold', escapeLine(head)), ...lines.map(escapeLine)].join('\n')}\n`
 }

@@ -1,8 +1,9 @@
 import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ProposalSummary, RolloutDetails } from '../../presentation/responses.ts'
-import { countsText, isInWaves, markCountsOf } from '../../presentation/rollout-progress.ts'
-import { countText } from '../../lib/amounts.ts'
+import {
+  countsText, isInWaves, markCountsOf, returningText,
+} from '../../presentation/rollout-progress.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import { isRejection, nullIfRefused, openCall, RejectedError, type Call } from '../api/call.ts'
@@ -55,20 +56,20 @@ export async function waitForRollout (wait: RolloutWait): Promise<RolloutDetails
   const call = await openCall(url, { timeoutMs: requestMs })
   const progress = new Progress()
   const startedAt = performance.now()
-  let hasResponse = false
+  let last: RolloutDetails | undefined
   for (;;) {
     const result = await readRollout(call, id)
     const elapsedMs = performance.now() - startedAt
     const isLate = elapsedMs >= seconds * 1000
     if (result instanceof Error) {
       if (isRejection(result, 'PROPOSAL_NOT_FOUND')) await assertNoPlainProposal(call, id)
-      if (isPermanent(result) && !hasResponse) explainOldNode('rollouts')(result)
-      const isUnreachable = !hasResponse && elapsedMs >= firstResponseMs
-      if (isPermanent(result) || isUnreachable || isLate) throw unknownResult(id, result.message)
+      if (isPermanent(result) && last === undefined) explainOldNode('rollouts')(result)
+      const isUnreachable = last === undefined && elapsedMs >= firstResponseMs
+      if (isPermanent(result) || isUnreachable || isLate) throw lostContact(id, last, result)
       progress.showFailure(result)
     } else {
       const { state, isWatched } = result
-      hasResponse = true
+      last = result
       progress.show(result)
       if (state === 'applied' && !isWatched) return reportWatch(result)
       if (isWatched && isLate) throw stillWatched(result)
@@ -118,12 +119,8 @@ function reportWatch (rollout: RolloutDetails): RolloutDetails {
 function notApplied ({ id, state, reason, returning }: RolloutDetails): ExplainedError {
   const result = state === 'outdated' || state === 'expired' ? `is ${state}` : `was ${state}`
   const cause = reason === undefined ? '.' : `: ${escapeLine(reason)}`
-  const rest = returning === undefined ? '' : `\nThe cluster is still ${returnText(returning)}.`
+  const rest = returning === undefined ? '' : `\nThe cluster is still ${returningText(returning)}.`
   return new NotAppliedError(`rollout ${id} ${result}${cause}${rest}`, rolloutExitCodes.notApplied)
-}
-
-function returnText (instances: number): string {
-  return `waiting for ${countText(instances, 'instance')} to return to the earlier values`
 }
 
 function stillWatched ({ id, revision }: RolloutDetails): ExplainedError {
@@ -131,6 +128,11 @@ function stillWatched ({ id, revision }: RolloutDetails): ExplainedError {
     `the cluster still watches the last write, which is revision ${revision}.\n` +
     `It can still be undone. To keep waiting, run: changewell rollouts wait ${id}`
   return new ExplainedError(message, rolloutExitCodes.unknown)
+}
+
+/** An abort is final, even if the command has not seen the return of all instances. */
+function lostContact (id: number, last: RolloutDetails | undefined, error: Error): ExplainedError {
+  return last?.state === 'aborted' ? notApplied(last) : unknownResult(id, error.message)
 }
 
 function unknownResult (id: number, cause: string): ExplainedError {
@@ -153,7 +155,7 @@ class Progress {
     this.#showEvents(rollout)
     this.#showSkipped(rollout)
     if (state === 'open') this.#showStatus(state, 'waiting for an approval')
-    else if (returning !== undefined) this.#showStatus(`${returning} left`, returnText(returning))
+    else if (returning !== undefined) this.#showStatus(`${returning}`, returningText(returning))
     else if (isWatched) this.#showStatus(state, 'watching the last write')
     else if (state === 'running') this.#showRunning(rollout)
   }

@@ -119,4 +119,17 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
     await states.first().waitFor()
     matches(t, (await states.allTextContents()).slice(0, 2), [/^(applied|watching|unconfirmed)$/, 'aborted'])
   })
+
+  await t.test('counts the instances that still return after an abort', async (t) => {
+    const changes = [{ tenant: dev, collection: 'env', key: 'RETURNS', data: 1 }]
+    const { id } = await request('POST', 'imports', { changes, stages: [{ ring: '50%', seconds: 0 }, { ring: '51%', seconds: 600 }] })
+    await waitFor(async () => (await request('GET', `rollouts/${id}`)).stages[1].state === 'baking', 'three canaries', 90)
+    const release = gate.close()
+    await request('POST', `rollouts/${id}/abort`, {})
+    await page.goto(`${url}/#/rollouts/${id}`)
+    await page.getByText('The cluster is waiting for 2 instances to return to the earlier values.').waitFor()
+    t.equal(await page.getByText('are taken back').count(), 0)
+    release()
+    await t.resolves(page.getByText('The staged values are taken back.').waitFor())
+  })
 })

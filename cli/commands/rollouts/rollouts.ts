@@ -4,7 +4,7 @@ import { count } from '../../../lib/amounts.ts'
 import type { ProposalSummary, RolloutDetails, RolloutPage } from '../../../presentation/responses.ts'
 import { authorText } from '../../../presentation/author-text.ts'
 import { commitText, withCommitLink } from '../../../presentation/commit-text.ts'
-import { isInWaves } from '../../../presentation/rollout-progress.ts'
+import { isInWaves, returningText } from '../../../presentation/rollout-progress.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { isRolling } from '../../../model/proposal-record.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
@@ -72,6 +72,8 @@ Exit codes:
           .catch(async (error: unknown) => refuseHidden(id, await describeHidden(url, id, error)))
         if (json) printJson(rollout)
         else stdout.write(`rollout ${id}: ${stateText(rollout)}\n`)
+        if (rollout.returning === undefined) return
+        stderr.write(`The cluster is ${returningText(rollout.returning)}. To follow this, run: changewell rollouts wait ${id}\n`)
       })
   }
   addDefaultStages(command)
@@ -124,7 +126,7 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
   const { isWatched, verdict, programs = [] } = rollout
   const facts = {
     state: stateText(rollout),
-    progress: isInWaves(rollout) ? 'the stages are over, and the other instances follow in waves' : undefined,
+    progress: progressText(rollout),
     'last write': isWatched ? 'being watched' : rollout.state === 'applied' ? verdict && `${verdict.result}: ${verdict.summary}` : undefined,
     changes: `${changeCount} in ${tenants.join(', ')}`,
     'not staged': unstaged === 0 ? undefined : `${count(unstaged, 'change')}, only in the last write`,
@@ -149,6 +151,11 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
     table(events.map((event) => [timeText(event.timestamp), eventText(event)])),
   ].join('\n'))
   if (gaps.length > 0) printWarning(`consumers can be missing. ${gaps.join(' ')}`)
+}
+
+function progressText (rollout: ProposalSummary): string | undefined {
+  if (rollout.returning !== undefined) return returningText(rollout.returning)
+  return isInWaves(rollout) ? 'the stages are over, and the other instances follow in waves' : undefined
 }
 
 /** Describes the part of a rollout that reaches the caller. Throws `error` unless the rollout is only hidden. */

@@ -9,13 +9,13 @@ import { Notice } from '../../parts/notice.tsx'
 
 /** Says who has erased the values of a proposal, or offers this to an administrator. */
 export function Erasure ({ proposal, onChange }: { proposal: Proposal, onChange: () => void }) {
-  const { id, isWatched, erasedAt, erasedBy = 'An anonymous caller' } = proposal
+  const { id, isWatched, returning, erasedAt, erasedBy = 'An anonymous caller' } = proposal
   const { admin } = useCaller()
   const [isAsking, setAsking] = useState(false)
   if (erasedAt !== undefined) {
     return <Notice kind='warning'>{erasedBy} erased the values, the message and the reasons <Moment time={erasedAt} />.</Notice>
   }
-  if (!admin || isActive(proposal) || isWatched === true) return null
+  if (!admin || isActive(proposal) || isWatched === true || returning !== undefined) return null
   const erase = async (): Promise<void> => {
     await call(url`proposals/${String(id)}`, { method: 'DELETE' })
     setAsking(false)

@@ -1,5 +1,5 @@
 import { countText, numberText } from '../../../lib/amounts.ts'
-import { countsOf, instanceCountOf } from '../../../presentation/rollout-progress.ts'
+import { countsOf, instanceCountOf, returningText } from '../../../presentation/rollout-progress.ts'
 import type { Caller, ProposalEffects } from '../../../presentation/responses.ts'
 import { patternCovers } from '../../../model/tenant-pattern.ts'
 import type { Proposal } from '../../api/proposals.ts'
@@ -20,6 +20,12 @@ export interface Situation {
 }
 
 export function verdictOf (proposal: Proposal, effects: ProposalEffects | undefined, caller: Caller): Situation {
+  const situation = situationOf(proposal, effects, caller)
+  const { returning } = proposal
+  return returning === undefined ? situation : { ...situation, advice: `The cluster is ${returningText(returning)}.` }
+}
+
+function situationOf (proposal: Proposal, effects: ProposalEffects | undefined, caller: Caller): Situation {
   const { state, reason, events } = proposal
   const { identity } = events.at(-1)!
   const by = identity === undefined ? '' : ` by ${identity}`
@@ -104,7 +110,7 @@ function canApprove ({ admin, write, approve = [] }: Caller, tenant: string): bo
 }
 
 function pauseAdvice ({ actions, pauseCause }: Proposal): string {
-  if (pauseCause === 'other-rollout') return 'It continues when the other rollout has ended.'
+  if (pauseCause === 'other-rollout') return 'It continues by itself after the other rollout.'
   if (pauseCause === 'recovering') return 'It continues when the programs have recovered.'
   const kept = 'The reached consumers keep the staged values, and the time does not count.'
   // The node offers a pause during a pause only if no person holds the rollout.
