@@ -100,6 +100,22 @@ t.test('sends one message for an abort, and one for an automatic undo', async (t
   matches(t, await take(), [{ type: 'failing', program: 'marker' }])
 })
 
+t.test('gives the reason of the probe in the only message about an unready canary', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const { tenant } = fleet
+  await fleet.add(3, 'web', { onTrial: () => 'ignore' })
+  const { take } = await chat(t, [tenant])
+  const id = await fleet.start()
+  await waitFor(() => fleet.trying.length > 0, 'the canary')
+  const canary = fleet.trying[0]!
+  canary.facts = { readiness: { state: 'unready', reason: 'status 500' } }
+  const summary = `Rollout ${id} was aborted for ${tenant}\n` +
+    `Reason: web (${canary.instance}) in ${tenant}/web: is not ready: status 500`
+  matches(t, await take(2), [{ type: 'started' }, { type: 'aborted', summary }])
+  await node.post(`${pathOf(tenant)}/consumers`, { name: 'marker', revision: 1, rejected: { revision: 2, reason: 'no' } })
+  matches(t, await take(), [{ type: 'failing', program: 'marker' }])
+})
+
 t.test('sends one message for four crashes, and none for a scale-down or a deployment', async (t) => {
   const fleet = await Fleet.create(t, node, ['web', 'api', 'jobs'])
   const { tenant } = fleet

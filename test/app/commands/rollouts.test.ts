@@ -61,6 +61,14 @@ t.test('finishes a rollout, which can then no longer be aborted', async (t) => {
   t.equal(await valueOf(production, 'B'), 'new')
 })
 
+t.test('says that a person has skipped the stages, also after an undo', async (t) => {
+  const id = await startRollout('SKIPPED')
+  const { revision } = (await node.post(`/rollouts/${id}/finish`, {}, admin)).body
+  await node.post(`/changes/${revision}/undo`, {}, admin)
+  const stderr = /the stage early was skipped: a person has finished the rollout.*was undone/s
+  matches(t, await rollouts('wait', id), { code: 4, stderr })
+})
+
 t.test('waits for the approval and the stages, and exits with 0 until an undo', async (t) => {
   const id = await propose([put('C', 'new')], { stages: stages(0) })
   const waiting = startAs(ann, 'rollouts', 'wait', String(id))
