@@ -1,10 +1,13 @@
-import { rmSync, writeFileSync } from 'node:fs'
+import { once } from 'node:events'
+import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import type { Consumer } from '../../model/consumer.ts'
 import { freePort } from '../support/free-port.ts'
 import { containing, matches } from '../support/matches.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { portOf } from '../tls/https.ts'
 import { Site } from './setup.ts'
 
 // The tests mostly wait.
@@ -126,6 +129,25 @@ t.test('sync confirms files after --exec and the probe, and goes on probing', as
   await site.write({ A: 'bad' })
   matches(t, await site.run([...words, '--once']), { code: 1, stderr: containing('the program was not ready') })
 })
+
+for (const options of [['--exec', 'touch "$HOME/out/A"'], []]) {
+  t.test(`sync does not confirm files that the program is still loading ${options[0] ?? ''}`, async (t) => {
+    const site = await Site.start(t)
+    const file = join(site.folder, 'out/A')
+    // Like nginx, the server answers with its old configuration for a moment.
+    const server = createServer((_, response) => {
+      const isLoaded = Date.now() - (statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? Infinity) > 500
+      response.writeHead(isLoaded && readFileSync(file, 'utf8') === 'bad' ? 502 : 200).end()
+    })
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    t.teardown(() => { server.close() })
+    const revision = await site.write({ A: 'good' })
+    site.start(['sync', config, join(site.folder, 'out'), ...options, '--ready', `http://127.0.0.1:${portOf(server)}`, '--ready-timeout', '2s'])
+    await site.settled(revision)
+    await site.write({ A: 'bad' })
+    matches(t, await listed(site, 'unready', /502/), { revision, state: 'late' })
+  })
+}
 
 t.test('refuses a probe that cannot work, without printing its password', async (t) => {
   const site = await Site.start(t)

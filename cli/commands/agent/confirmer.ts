@@ -1,18 +1,22 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import { hasProbe, type ProbeOptions } from './probe-options.ts'
 import { ProgramProbe, type ProbeHooks } from './program-probe.ts'
 import type { Subscription } from './subscription.ts'
 
+/** `nginx -s reload` returns at once, and the old workers answer for some time after it. */
+const reloadMs = 1000
+
 /** Confirms the revisions of `sync`. With a probe, a revision waits until the probe has passed with its files. */
 export class Confirmer {
   readonly #subscription: Subscription
-  readonly #hasExec: boolean
   /** Undefined without a probe, and after `stop`. */
   #probe: ProgramProbe | undefined
   #waiting: number | undefined
+  /** Resolves when the probe runs again after the last reload. */
+  #resumed: Promise<void> | undefined
 
-  constructor (subscription: Subscription, options: ProbeOptions & { exec?: string }, quote: ProbeHooks['quote']) {
+  constructor (subscription: Subscription, options: ProbeOptions, quote: ProbeHooks['quote']) {
     this.#subscription = subscription
-    this.#hasExec = options.exec !== undefined
     if (!hasProbe(options)) return
     this.#probe = new ProgramProbe(options, {
       quote,
@@ -27,13 +31,17 @@ export class Confirmer {
     this.#probe?.restart()
   }
 
-  /** Runs the step that gives new files to the program. `--exec` can restart it, so no probe runs meanwhile. */
+  /** Runs the step that gives new files to the program. No probe runs until it has had time to load them. */
   async reload<Result> (exec: () => Promise<Result>): Promise<Result> {
     this.cancel()
-    if (this.#hasExec) this.#probe?.pause()
+    if (this.#probe === undefined) return await exec()
+    this.#resumed = undefined
+    this.#probe.pause()
     const result = await exec()
-    if (this.#hasExec) this.#probe?.restart()
-    else this.#probe?.changed()
+    const resumed = sleep(reloadMs).then(() => {
+      if (this.#resumed === resumed) this.#probe?.restart()
+    })
+    this.#resumed = resumed
     return result
   }
 
@@ -50,6 +58,7 @@ export class Confirmer {
 
   /** Returns null after a pass or without a probe, and a reason after the timeout. */
   async waitForProbe (): Promise<string | null> {
+    await this.#resumed
     const probe = this.#probe
     if (probe === undefined || probe.hasPassed || await probe.outcome()) return null
     return `the program was not ready (${probe.readiness.reason})`

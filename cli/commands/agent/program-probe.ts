@@ -71,12 +71,6 @@ export class ProgramProbe {
     this.#probe.restart()
   }
 
-  /** Call this after a change that the program applies without an interruption. */
-  changed (): void {
-    this.#change++
-    this.#probe.changed()
-  }
-
   /** Resolves to false if the program is unready, instead of passing after the last change. */
   outcome (): Promise<boolean> {
     return this.#probe.outcome()
