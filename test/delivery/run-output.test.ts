@@ -88,6 +88,7 @@ test('reports the error of a program only with --report-output, and passes all o
   const { code, stderr } = await site.run(['run', config, '--name', 'noisy', '--job', '--report-output', ...noisy])
   t.strictSame([code, stderr.includes(`${'x'.repeat(3e6)}\nlast words\n`)], [3, true])
   t.equal(await reasonOf('noisy'), 'sh failed (exit code 3): last words')
+  t.match(stderr.slice(-200), /last words\nchangewell: sh failed \(exit code 3\) with the values of revision \d+\n$/)
   await site.run(['run', config, '--name', 'quiet', '--job', '--', 'sh', '-c', 'echo private >&2; exit 3'])
   t.equal(await reasonOf('quiet'), 'sh failed (exit code 3)')
 })

@@ -20,7 +20,7 @@ import { LastEnd } from './last-end.ts'
 import type { Outcome } from './outcomes.ts'
 import { addProbeOptions } from './probe-options.ts'
 import { runJob } from './run-job.ts'
-import { Service } from './service.ts'
+import { causeOf, Service } from './service.ts'
 import { addSubscriptionOptions, ringChoiceOf, Subscription, type SubscriptionOptions } from './subscription.ts'
 import { Supervisor, type SupervisorOptions } from './supervisor.ts'
 import { openVariables, variablesOf } from './variables.ts'
@@ -119,7 +119,7 @@ async function runAndReport (target: Target, words: string[], options: Options &
       outcome = fallback === undefined
         ? await runJob(subscription, service, supervision)
         : await new Supervisor(subscription, service, fallback, lastEnd, supervision).run()
-      await report(subscription, outcome, fallback)
+      await report(subscription, service, outcome, fallback)
       if (outcome.failure !== undefined) await failedInstances.add(subscription.instance)
     } finally {
       await subscription.close()
@@ -149,14 +149,15 @@ async function subscribe (
 }
 
 async function report (
-  subscription: Subscription, { exit, failure, endedBy }: Outcome, fallback: Fallback | undefined
+  subscription: Subscription, { name }: Service, { exit, failure, endedBy }: Outcome, fallback: Fallback | undefined
 ): Promise<void> {
   if (failure === undefined) return await subscription.close(endedBy)
   const { revision, reason, isTrial } = failure
   if (endedBy === 'program') await subscription.crash(revision, reason)
   else await subscription.fail(revision, reason, fallback?.lastGood?.revision)
   if (exit instanceof Error) return
-  stderr.write(`changewell: ${reason} with the values of ${isTrial ? 'a trial' : `revision ${revision}`}\n`)
+  const origin = isTrial ? 'a trial' : `revision ${revision}`
+  stderr.write(`changewell: ${name} failed (${causeOf(exit)}) with the values of ${origin}\n`)
 }
 
 /** The first process of a container would ignore the signals while it waits. */
