@@ -1,3 +1,4 @@
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { rmSync, writeFileSync } from 'node:fs'
 import { createServer, request } from 'node:http'
@@ -5,6 +6,7 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import t, { type Test } from 'tap'
 import type { ConsumerReport } from '../../model/consumer.ts'
+import { program } from '../support/build.ts'
 import { containing, matches } from '../support/matches.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { portOf } from '../tls/https.ts'
@@ -36,12 +38,14 @@ async function setUp (t: Test) {
   })
   await once(proxy.listen(0, '127.0.0.1'), 'listening')
   t.teardown(() => { proxy.close().closeAllConnections() })
-  const launch = (words: string[]) => site.start(words, { CHANGEWELL_URL: `http://127.0.0.1:${portOf(proxy)}` })
+  const url = `http://127.0.0.1:${portOf(proxy)}`
+  const launch = (words: string[]) => site.start(words, { CHANGEWELL_URL: url })
   const revision = await site.write({ A: 'old' })
   return {
     site,
     revision,
     reports,
+    url,
     launch,
     /** Returns the fields of the last report that say how a process has ended. */
     async lastEnd () {
@@ -79,6 +83,24 @@ t.test('reports each end after a signal as requested', async (t) => {
   await site.settled(revision)
   sync.child.kill('SIGTERM')
   t.strictSame(await lastEnd(), requested, 'sync')
+})
+
+t.test('reports an end as requested after a signal for the whole process group', async (t) => {
+  const { site, url, reports, lastEnd } = await setUp(t)
+  const env = { PATH: process.env.PATH, HOME: site.folder, CHANGEWELL_URL: url }
+  const cases = [['SIGINT', 'exit 1', []], ['SIGTERM', 'exit 0', ['--job']], ['SIGHUP', '-', []]] as const
+  for (const [signal, trap, options] of cases) {
+    reports.length = 0
+    const script = `trap '${trap}' TERM INT HUP; echo started; sleep 600 & wait`
+    const child = spawn(process.execPath, [program(), 'run', config, ...options, '--', 'sh', '-c', script],
+      { env, detached: true, stdio: ['ignore', 'pipe', 'ignore'] })
+    t.teardown(() => child.kill('SIGKILL'))
+    await once(child.stdout, 'data')
+    process.kill(-child.pid!, signal)
+    await once(child, 'exit')
+    t.strictSame(await lastEnd(), { failed: false, endedBy: 'request' }, `${signal} ${options}`)
+    if (options.length > 0) t.equal(reports.at(-1)!.revision, 0, 'the job confirms nothing, although it exits with 0')
+  }
 })
 
 t.test('says goodbye before a service manager kills a program that stops slowly', async (t) => {
