@@ -6,6 +6,7 @@ import { checkLogin, checkWayBack, compareOutput } from './commands.ts'
 import { checkDelivery } from './delivery.ts'
 import { useGuards } from './guards-in-use.ts'
 import { startPausedRollout } from './paused-rollout.ts'
+import { checkProbe } from './probe.ts'
 import { rollingUpgrade, type Work } from './rolling-upgrade.ts'
 
 const { folder: release, missing: skip } = previousBuild
@@ -16,6 +17,8 @@ t.test('upgrades a cluster node by node while it serves', { skip }, (t) => rolli
 
 t.test('serves the consumers and the waiting commands of the release', { skip }, (t) => (
   checkDelivery(t, release, { hasRollouts: true })))
+
+t.test('confirms a write to a node of the release only after the probe has passed', { skip }, (t) => checkProbe(t, old))
 
 t.test('keeps a scheduled backup that the release can restore', { skip }, (t) => checkWayBack(t, old))
 
