@@ -133,6 +133,15 @@ testClients('is unready after the timeout of its start', async (t, adapter) => {
   t.ok((await probed.inState('ready')).revision > 0)
 })
 
+// In Node.js, the error of `JSON.parse('😀')` has such a message.
+testClients('reports a failure whose reason has half of a character', async (t, adapter) => {
+  const { replica, tenant } = await Probed.open(t, adapter, 'garble', { readyTimeoutMs: 1000 })
+  const isGarbled = (reason = ''): boolean => reason === 'cannot parse \ufffd'
+  await t.resolves(listed(node.url, tenant.name, ({ readiness }) => isGarbled(readiness?.reason)))
+  await replica.call('reject', { revision: (await replica.status()).revision, reason: 'cannot parse \ud83d' })
+  await t.resolves(listed(node.url, tenant.name, ({ rejected }) => isGarbled(rejected?.reason)))
+})
+
 testClients('times out after a bad change, although further changes follow', async (t, adapter) => {
   const probed = await Probed.ready(t, adapter, { readyTimeoutMs: 10_000 })
   const { length } = probed.reports

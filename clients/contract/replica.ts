@@ -1,7 +1,7 @@
 import type { Adapter } from './adapter.ts'
 import { listEntries, type Entry } from './entries.ts'
 
-export type Answer = 'pass' | 'false' | 'throw' | 'slow' | 'hang'
+export type Answer = 'pass' | 'false' | 'throw' | 'garble' | 'slow' | 'hang'
 
 export interface OpenOptions {
   urls: string[]

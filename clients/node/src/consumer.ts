@@ -238,7 +238,8 @@ function labelOf (text: string): string {
   return shorten(text.replace(/\p{Cc}/gu, ''), nameLengthMax)
 }
 
-/** Does not split a surrogate pair. */
+/** A node refuses unpaired surrogates, so the result has none. */
 function shorten (text: string, lengthMax: number): string {
-  return [...text.slice(0, 2 * lengthMax)].slice(0, lengthMax).join('')
+  const start = [...text.slice(0, 2 * lengthMax)].slice(0, lengthMax).join('')
+  return start.replace(/\p{Surrogate}/gu, '\ufffd')
 }

@@ -12,6 +12,7 @@ from urllib.parse import urlencode
 from ._hidden import HiddenKeys, Write
 from ._loops import Loops
 from ._readiness import Readiness
+from ._reason import reportable
 from ._trial import TrialHistory
 
 _LABEL = re.compile(r"[^\x00-\x1f\x7f-\x9f]{1,128}")
@@ -63,7 +64,7 @@ class Rejection(NamedTuple):
 
 
 def rejection_of(revision: int, reason: object, trial: str | None = None) -> Rejection:
-    return Rejection(revision, str(reason)[:1000] or "no reason given", trial)
+    return Rejection(revision, reportable(str(reason)) or "no reason given", trial)
 
 
 class ConsumerState:

@@ -1,6 +1,8 @@
 import math
 import time
 
+from ._reason import reportable
+
 CHECK_SECONDS_MAX = 5
 _FAILURES_MAX = 3
 
@@ -24,7 +26,7 @@ class Readiness:
         self._overdue_at = self._unready_at = math.inf
 
     def as_json(self) -> dict[str, str]:
-        return {"state": self.state} | ({"reason": self._reason[:1000]} if self._reason else {})
+        return {"state": self.state} | ({"reason": reportable(self._reason)} if self._reason else {})
 
     def limit(self) -> float:
         """Return the highest revision that a report can confirm."""

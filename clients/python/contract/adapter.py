@@ -42,6 +42,8 @@ class FakeProbe:
                 self._changed.wait()
         if answer == "throw":
             raise RuntimeError("cannot reach the database")
+        if answer == "garble":
+            raise RuntimeError("cannot parse \ud83d")
         if answer == "slow":
             time.sleep(1)
         return answer != "false"

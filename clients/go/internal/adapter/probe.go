@@ -44,6 +44,8 @@ func (p *fakeProbe) check(context.Context) error {
 		return errors.New("not ready")
 	case "throw":
 		panic("cannot reach the database")
+	case "garble":
+		return errors.New("cannot parse \xf0")
 	case "slow":
 		time.Sleep(time.Second)
 	case "hang":

@@ -327,6 +327,8 @@ final class ConsumerState {
     }
 
     static String reasonMember(String why) {
-        return ",\"reason\":" + Json.quote(shorten(why, REASON_LENGTH_MAX));
+        // A node refuses unpaired surrogates.
+        String text = shorten(why, REASON_LENGTH_MAX).replaceAll("\\p{Cs}", "\ufffd");
+        return ",\"reason\":" + Json.quote(text);
     }
 }

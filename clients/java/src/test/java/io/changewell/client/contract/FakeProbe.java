@@ -38,6 +38,7 @@ final class FakeProbe implements Callable<Boolean> {
             resumed = replaced;
         }
         if (answer.equals("throw")) throw new IOException("cannot reach the database");
+        if (answer.equals("garble")) throw new IOException("cannot parse \ud83d");
         if (answer.equals("slow")) Thread.sleep(1000);
         if (answer.equals("hang")) resumed.join();
         return !answer.equals("false");
