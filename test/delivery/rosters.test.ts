@@ -224,3 +224,21 @@ test('keeps the time since which a process is unready when it moves to another n
   reportAt(1_004_000, other, 'unready')
   t.strictSame(await probe(), { state: 'unready', unreadyAt: 1_004_000, recoveredAt: 1_003_000 }, 'the first node is outdated')
 })
+
+test('passes a new reason on to other nodes, and counts its size', async (t) => {
+  const { now, rosters, recorder, report } = setUp()
+  const copy = new Rosters(() => 100_000, now)
+  const passOn = (fields: object) => {
+    report('a', fields)
+    copy.merge(structuredClone(rosters.deltas(copy.versions).deltas), 0)
+    return copy.sighting(copy.get(recorder.roster.id)!, 'a')!
+  }
+  const reason = '€'.repeat(1000)
+  passOn({ readiness: { state: 'starting' } })
+  matches(t, passOn({ readiness: { state: 'starting', reason } }), { places: 2, report: { readiness: { reason } } })
+  passOn({ rejected: { revision: 2, reason: 'short' } })
+  matches(t, passOn({ rejected: { revision: 2, reason } }), { places: 2, report: { rejected: { reason } } })
+  const { version } = recorder.roster
+  passOn({ rejected: { revision: 2, reason } })
+  t.equal(recorder.roster.version, version, 'the same reason causes no traffic')
+})
