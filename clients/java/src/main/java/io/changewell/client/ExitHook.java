@@ -2,6 +2,7 @@ package io.changewell.client;
 
 import java.lang.Thread.UncaughtExceptionHandler;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -29,6 +30,12 @@ final class ExitHook {
     /** Returns true if an uncaught exception has ended the main thread. */
     static boolean hasCrashed() {
         return hasCrashed;
+    }
+
+    /** Returns true if a thread has called {@code System.exit}. A signal and the end of the last thread do not. */
+    static boolean hasCalledExit() {
+        return Thread.getAllStackTraces().values().stream().flatMap(Arrays::stream)
+            .anyMatch(each -> each.getClassName().equals("java.lang.Runtime") && each.getMethodName().equals("exit"));
     }
 
     static synchronized void add(Reporter reporter) {

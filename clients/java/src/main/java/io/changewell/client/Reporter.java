@@ -103,7 +103,7 @@ final class Reporter {
         boolean hasFailed = ending == Ending.FAILED;
         if (isClosing && !(hasLeft && hasFailed)) return last;
         // After a crash, nodes must see a lost process, also if a shutdown hook of the program closes the replica.
-        Subject subject = !hasFailed && ExitHook.hasCrashed() ? null : subject();
+        Subject subject = !hasFailed && mayHaveCrashed() ? null : subject();
         isClosing = true;
         hasLeft = false;
         timer.cancel(false);
@@ -117,6 +117,12 @@ final class Reporter {
         }, Mailbox.THREADS).exceptionally(error -> null);
         last = request.copy().completeOnTimeout(null, hasFailed ? FAIL_MS_MAX : CLOSE_MS_MAX, TimeUnit.MILLISECONDS);
         return last;
+    }
+
+    /** The goodbye of a job means a success, but the code of {@code System.exit} is unknown. */
+    private boolean mayHaveCrashed() {
+        boolean isJob = live.consumer != null && live.consumer.isJob;
+        return ExitHook.hasCrashed() || (isJob && ExitHook.hasCalledExit());
     }
 
     /** Returns null if there is nothing to report. */
