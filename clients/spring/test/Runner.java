@@ -40,6 +40,7 @@ class Runner implements CommandLineRunner {
     public static void main(String[] args) throws InterruptedException {
         var context = SpringApplication.run(Runner.class, args);
         if (workOf(context).equals("serve")) Thread.currentThread().join();
+        if (workOf(context).equals("quit")) System.exit(1);
         if (workOf(context).equals("exit")) System.exit(SpringApplication.exit(context, () -> 3));
     }
 }

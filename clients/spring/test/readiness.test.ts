@@ -136,4 +136,18 @@ async function checkJob (t: Test, classPath: string[]): Promise<void> {
   matches(t, failure, [1, { ...end, failed: true, rejected: { revision: thrown, reason } }])
   const [exited, ...exit] = await run('exit')
   matches(t, exit, [3, { ...end, failed: true, rejected: { revision: exited, reason: 'The job ends with exit code 3.' } }])
+  const { length } = reports
+  const [, code] = await run('quit')
+  t.strictSame([code, reports.slice(length).filter((report) => 'stopped' in report)], [1, []], 'an unknown code is no success')
+
+  const earlier = reports.length
+  const started = await site.write({ work: 'serve' })
+  const running = launch('runner.Runner')
+  await waitFor(() => reports.some(({ revision }) => revision === started), 'the start', 120)
+  await site.write({ 'server.port': 8081 })
+  await running.waitForOutput(/server\.port \(needs a restart\)/)
+  await site.write({ work: 'nothing' })
+  await running.ended
+  matches(t, reports.at(-1), { ...end, revision: started })
+  t.strictSame(reports.slice(earlier).filter(({ rejected }) => rejected), [], 'the next run is the restart')
 }

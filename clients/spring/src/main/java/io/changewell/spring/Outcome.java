@@ -13,6 +13,7 @@ import java.util.stream.Collectors;
  */
 record Outcome(long revision, Map<String, Problem> problems) {
     static final Outcome NONE = new Outcome(0, Map.of());
+    static final String NEEDS_RESTART = "needs a restart";
 
     /** @param since the revision that has caused the problem */
     record Problem(String reason, long since) {}
@@ -27,6 +28,10 @@ record Outcome(long revision, Map<String, Problem> problems) {
             next.put(name, new Problem(reason, old == null ? newRevision : Math.min(old.since, newRevision)));
         });
         return new Outcome(newRevision, next);
+    }
+
+    boolean needsOnlyRestart() {
+        return !problems.isEmpty() && problems.values().stream().allMatch(each -> each.reason.equals(NEEDS_RESTART));
     }
 
     void report(Replica replica) {

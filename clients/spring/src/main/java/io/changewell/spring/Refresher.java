@@ -97,7 +97,7 @@ final class Refresher {
         old.addAll(kept);
         old.removeIf(overrides::has);
         Map<String, String> problems = new HashMap<>();
-        for (String name : old) problems.put(Names.rootOf(name), "needs a restart");
+        for (String name : old) problems.put(Names.rootOf(name), Outcome.NEEDS_RESTART);
         for (String name : reads.missed) {
             problems.put(name, "a bean expects one value instead of a list, or another spelling of the name");
         }

@@ -41,6 +41,8 @@ final class Subscription implements Validator {
     private volatile State stored;
     /** The state with which the application starts. */
     private State first;
+    /** True if the next run of a job will start with the newest state. */
+    private volatile boolean restartsSoon;
     private final StartReads readAtStart = new StartReads();
     private final HealthProbe probe = new HealthProbe();
     /** Null if the application uses a cluster. */
@@ -118,8 +120,16 @@ final class Subscription implements Validator {
         }
         probe.watch(context);
         Refresher ready = new Refresher(context, location, first, readAtStart);
-        answerValidator(() -> refresher.complete(ready));
+        restartsSoon = location.isJob() && !(newer.isDone() && lastFailure.is(newer.join()));
+        // A current replica can already report an end, and an accepted state causes no new status.
+        if (isCurrent()) refresher.complete(ready);
+        else answerValidator(() -> refresher.complete(ready));
         follow();
+    }
+
+    private boolean isCurrent() {
+        return opened.handle((replica, error) -> error == null && replica.status().state() == Status.State.CURRENT)
+            .getNow(false);
     }
 
     private void follow() {
@@ -136,7 +146,8 @@ final class Subscription implements Validator {
 
     /** The lock keeps an older outcome from replacing a newer one. */
     private synchronized void report(Replica replica) {
-        refresher.join().outcome().report(replica);
+        Outcome outcome = refresher.join().outcome();
+        if (!(restartsSoon && outcome.needsOnlyRestart())) outcome.report(replica);
     }
 
     /** An application that has started without its optional import must still get the values. */
