@@ -18,6 +18,8 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   readers: async () => (await import('./suites/readers.ts')).readers,
   consumers: async () => (await import('./suites/consumers.ts')).consumers,
   verdict: async () => (await import('./suites/verdict.ts')).verdict,
+  'verdict-percentages': async () => (await import('./suites/verdict-percentages.ts')).percentages,
+  'verdict-probes': async () => (await import('./suites/verdict-probes.ts')).probes,
   rush: async () => (await import('./suites/rush.ts')).rush,
   rollouts: async () => (await import('./suites/rollouts.ts')).rollouts,
   guards: async () => (await import('./suites/guards.ts')).guards,

@@ -35,7 +35,7 @@ export async function percentages (options: SuiteOptions): Promise<void> {
   }
   await publish('verdict-percentages', [
     '# Rollouts with percentages', '',
-    'Simulated with `npm run bench -- verdict`, with the programs and events of [Verdict](verdict.md). The trials are real too. ' +
+    'Simulated with `npm run bench -- verdict-percentages`, with the programs and events of [Verdict](verdict.md). The trials are real too. ' +
       'Each rollout has the stages 5%, or 5% and 25%, or 10% and 50%.', '',
     '| processes | good: completed | harms all: aborted | harms half: aborted or undone | all reject: one process got it | ' +
       'last healthy process spared | ended with equal values |',

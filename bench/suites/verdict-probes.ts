@@ -34,7 +34,7 @@ export async function probes (options: SuiteOptions): Promise<void> {
   }
   await publish('verdict-probes', [
     '# Rollouts with probes', '',
-    'Simulated with `npm run bench -- verdict`, like [Verdict](verdict.md). Each change reaches three programs with probes: the ' +
+    'Simulated with `npm run bench -- verdict-probes`, like [Verdict](verdict.md). Each change reaches three programs with probes: the ' +
       'largest one, one with four instances, and one with a single instance. Six of ten run under `run`, and the others use a ' +
       'library. A start takes 1 to 104 seconds, and each instance crashes about once a week.', '',
     'The stages are 5%, or 5% and 25%, with two to ten minutes each. One to three events happen: those of the other simulations, ' +

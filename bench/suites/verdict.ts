@@ -3,8 +3,6 @@ import { runRingStage, type RingResult } from '../../test/delivery/weather/rings
 import { median } from '../measure/quantile.ts'
 import { publish } from '../report/publish.ts'
 import type { SuiteOptions } from './setup.ts'
-import { percentages } from './verdict-percentages.ts'
-import { probes } from './verdict-probes.ts'
 
 /** The number of processes, and of the good and the bad changes each. */
 const sizes = [[1, 300], [2, 300], [3, 300], [10, 200], [40, 100], [1000, 10], [10_000, 4]] as const
@@ -41,8 +39,6 @@ export async function verdict (options: SuiteOptions): Promise<void> {
     'Seconds from the write until it is taken back. A later crash, a goodbye and a freeze come within the first quarter of the stage.', '',
     '| a harmed process | median | longest |', '| :-- | --: | --: |', ...times, '',
   ].join('\n'), options)
-  await percentages(options)
-  await probes(options)
 }
 
 function isCompleted ({ result }: RingResult): boolean {
