@@ -18,10 +18,14 @@ export interface Readiness {
   reason?: string
 }
 
-/** With the last times at which the process became unready, and at which it recovered. Else -Infinity. */
+/** With the last time of each event, or else -Infinity. */
 export interface Probe extends Readiness {
+  /** It has become unready. A start that never passes does not renew this time. */
   unreadyAt: number
+  /** It has left the state `unready`. */
   recoveredAt: number
+  /** It has become ready. */
+  readyAt: number
 }
 
 /** A signal from outside has ended the process, or the program has ended by itself after a good start. */

@@ -206,11 +206,11 @@ class Examination {
     const last = place.at(-1)!
     if (last.end !== undefined || this.#stateOfRunning(last) !== 'runs') return false
     const { writtenAt } = this.#facts
-    const { unreadyAt = -Infinity, recoveredAt = -Infinity } = last.probe ?? {}
+    const { unreadyAt = -Infinity, readyAt = -Infinity } = last.probe ?? {}
     const crashed = this.#wasUnwell(place) && place.at(-2)?.end!.how === 'lost' ? [this.#lifeOf(place.at(-2)!)] : []
     const early = this.#earlyEndsOf(place).slice(-3).map((process) => this.#timeWithValues(process))
     const neededMs = Math.max(unreadyAt > writtenAt ? shortLifeMs : 0, 2 * Math.max(0, ...crashed, ...early))
-    const readyMs = Math.max(0, last.reportedAt - Math.max(last.startedAt, writtenAt, recoveredAt))
+    const readyMs = Math.max(0, last.reportedAt - Math.max(last.startedAt, writtenAt, readyAt))
     return readyMs >= Math.min(enoughMs, neededMs)
   }
 

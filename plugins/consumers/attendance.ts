@@ -238,12 +238,12 @@ function probeOf ({ report }: Sighting, sightings: Sightings): Probe | undefined
   const lastOf = (times: Array<number | undefined>): number => Math.max(...times.map((time) => time ?? -Infinity))
   const others = all.filter((each) => each.report !== undefined && each.report.readiness?.state !== 'unready')
   const recoveredAt = lastOf(all.map((each) => each.recoveredAt))
-  const readyAt = Math.max(recoveredAt, lastOf(others.map((each) => each.reportedAt)))
+  const wellAt = Math.max(recoveredAt, lastOf(others.map((each) => each.reportedAt)))
   const starts = all.flatMap(({ unreadyAt }) => unreadyAt ?? [])
-  const lasting = starts.filter((start) => start >= readyAt)
+  const lasting = starts.filter((start) => start >= wellAt)
   const isUnready = report!.readiness.state === 'unready' && lasting.length > 0
   const unreadyAt = isUnready ? Math.min(...lasting) : lastOf(starts)
-  return { ...report!.readiness, unreadyAt, recoveredAt }
+  return { ...report!.readiness, unreadyAt, recoveredAt, readyAt: lastOf(all.map((each) => each.readyAt)) }
 }
 
 /** A new identity does not make a new process. */

@@ -190,10 +190,14 @@ export class Recorder {
 
 /** Call this before the sighting gets the report. */
 function noteReadiness (sighting: Sighting, { readiness }: Report, at: number): void {
-  const wasUnready = sighting.report?.readiness?.state === 'unready'
-  const isUnready = readiness?.state === 'unready'
-  if (isUnready && !wasUnready) sighting.unreadyAt = at
-  if (wasUnready && !isUnready) sighting.recoveredAt = at
+  const before = sighting.report?.readiness?.state
+  const state = readiness?.state
+  if (state === before) return
+  const { unreadyAt = -Infinity, readyAt = -Infinity } = sighting
+  if (state === 'unready' && unreadyAt <= readyAt) sighting.unreadyAt = at
+  if (before === 'unready') sighting.recoveredAt = at
+  // A first report can come from a process that was ready at another node.
+  if (state === 'ready' && before !== undefined) sighting.readyAt = at
 }
 
 function isSameApartFromRevision (a: Report, b: Report): boolean {

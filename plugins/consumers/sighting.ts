@@ -33,9 +33,10 @@ export interface Sighting {
   /** The id of the last trial that the node has sent, and the time since which the process has had one, or none. */
   trial?: string | undefined
   trialAt?: number | undefined
-  /** The last time at which the process became unready, and at which this ended. */
+  /** See `Probe`. */
   unreadyAt?: number | undefined
   recoveredAt?: number | undefined
+  readyAt?: number | undefined
 }
 
 /** The processes that one run of one node has seen. Only that run changes it. */
@@ -78,7 +79,7 @@ export function isReporting ({ report, endedAt }: Sighting): boolean {
 
 /** Converts the times of a sighting to another clock. */
 export function shifted (sighting: Sighting, offsetMs: number): Sighting {
-  const { startedAt, reportedAt, streamAt, endedAt, trialAt, unreadyAt, recoveredAt } = sighting
+  const { startedAt, reportedAt, streamAt, endedAt, trialAt, unreadyAt, recoveredAt, readyAt } = sighting
   const shift = (time: number | undefined): number | undefined => time === undefined ? undefined : time + offsetMs
   return Object.assign({}, sighting, {
     startedAt: startedAt + offsetMs,
@@ -88,5 +89,6 @@ export function shifted (sighting: Sighting, offsetMs: number): Sighting {
     trialAt: shift(trialAt),
     unreadyAt: shift(unreadyAt),
     recoveredAt: shift(recoveredAt),
+    readyAt: shift(readyAt),
   })
 }

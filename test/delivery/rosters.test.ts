@@ -206,7 +206,7 @@ test('knows the trial of a process after moves between nodes', async (t) => {
 test('keeps the time since which a process is unready when it moves to another node', async (t) => {
   const { clock, now, rosters, recorder, report } = setUp()
   const other = new Recorder(rosters, { id: 'second', node: 'b', bornAt: now(), lacksPast: false }, now)
-  const reportAt = (at: number, node: Recorder, state: 'ready' | 'unready') => {
+  const reportAt = (at: number, node: Recorder, state: 'ready' | 'starting' | 'unready') => {
     clock.now = at
     node.report({
       name: 'web', instance: 'a', streamKey: 'a', tenants: [1], revision: 1, inherit: false, intervalSeconds: 5, readiness: { state },
@@ -219,10 +219,14 @@ test('keeps the time since which a process is unready when it moves to another n
   report('without a probe')
   reportAt(1_001_000, recorder, 'unready')
   reportAt(1_002_000, other, 'unready')
-  t.strictSame(await probe(), { state: 'unready', unreadyAt: 1_001_000, recoveredAt: -Infinity })
+  t.strictSame(await probe(), { state: 'unready', unreadyAt: 1_001_000, recoveredAt: -Infinity, readyAt: -Infinity })
   reportAt(1_003_000, other, 'ready')
   reportAt(1_004_000, other, 'unready')
-  t.strictSame(await probe(), { state: 'unready', unreadyAt: 1_004_000, recoveredAt: 1_003_000 }, 'the first node is outdated')
+  const relapsed = { state: 'unready', unreadyAt: 1_004_000, recoveredAt: 1_003_000, readyAt: 1_003_000 }
+  t.strictSame(await probe(), relapsed, 'the first node is outdated')
+  reportAt(1_005_000, other, 'starting')
+  reportAt(1_006_000, other, 'unready')
+  t.strictSame(await probe(), { ...relapsed, recoveredAt: 1_005_000 }, 'a start that never passes')
 })
 
 test('passes a new reason on to other nodes, and counts its size', async (t) => {

@@ -34,9 +34,9 @@ function crashed (from: number, to: number): Process {
   return { ...process, end: { ...process.end!, awaitedUntil: 1000 * to, reason: 'exit code 1' } }
 }
 
-function probed (state: Probe['state'], unreadyAt = -Infinity, recoveredAt = -Infinity): Fields {
+function probed (state: Probe['state'], unreadyAt = -Infinity, recoveredAt = -Infinity, readyAt = recoveredAt): Fields {
   const reason = state === 'ready' ? {} : { reason: 'status 500' }
-  return { probe: { state, ...reason, unreadyAt: 1000 * unreadyAt, recoveredAt: 1000 * recoveredAt } }
+  return { probe: { state, ...reason, unreadyAt: 1000 * unreadyAt, recoveredAt: 1000 * recoveredAt, readyAt: 1000 * readyAt } }
 }
 
 const many = (number: number, make: () => Process | Process[] = running): Process[] => (
@@ -214,6 +214,12 @@ test('demands a minute of readiness after a recovery', async (t) => {
   t.equal(verdictAt(110, recovered, bake).result, 'good')
   t.equal(verdictAt(101, [running(-day, probed('unready', 100, 50))], bake).cause, 'unready', 'a relapse within this minute')
   t.equal(verdictAt(121, [running(-day, probed('unready', 120, 50))], bake).result, 'unknown')
+})
+
+test('counts the life of a successor from its readiness', async (t) => {
+  const place = [ended('lost', -day, 20), running(21, probed('ready', -Infinity, -Infinity, 100))]
+  t.equal(verdictAt(139, place, bake).cause, 'baking')
+  t.equal(verdictAt(140, place, bake).result, 'good')
 })
 
 test('counts an instance that was unready before the write only if it recovers', async (t) => {

@@ -58,7 +58,7 @@ t.test('moves the trial of a lost canary only when its program has room', async 
   script.end('picked', 'lost')
   await script.pass(1)
   const [starting] = script.leader.processes.running.slice(-1)
-  starting!.probe = { state: 'starting', unreadyAt: -Infinity, recoveredAt: -Infinity }
+  starting!.probe = { state: 'starting', unreadyAt: -Infinity, recoveredAt: -Infinity, readyAt: -Infinity }
   await script.pass(120)
   t.strictSame(script.leader.processes.running.filter(({ trial }) => trial !== undefined), [])
   starting!.probe = undefined
@@ -85,7 +85,7 @@ t.test('says in the last write that the trial has reached a limit', async (t) =>
 
 t.test('names the unready program for which a rollout waits', async (t) => {
   const script = await open({ [parent]: 2 })
-  const probe = { state: 'unready', unreadyAt: script.leader.now(), recoveredAt: -Infinity } as const
+  const probe = { state: 'unready', unreadyAt: script.leader.now(), recoveredAt: -Infinity, readyAt: -Infinity } as const
   script.setProcesses(parent, { probe, wasUnwell: true })
   await script.start('50%:4')
   await script.pass(1)

@@ -2,7 +2,7 @@
 import { early, parent, shop } from '../script.ts'
 import { scenario, withTrials } from './scenario.ts'
 
-const starting = { state: 'starting', unreadyAt: -Infinity, recoveredAt: -Infinity } as const
+const starting = { state: 'starting', unreadyAt: -Infinity, recoveredAt: -Infinity, readyAt: -Infinity } as const
 
 export const pace = [
   scenario('an unprotected tenant goes first', {

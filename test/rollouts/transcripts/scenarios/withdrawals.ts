@@ -4,7 +4,7 @@ import { scenario } from './scenario.ts'
 
 const eight: Setup = { processes: { [parent]: 8 } }
 
-const unready = { state: 'unready', unreadyAt: -Infinity, recoveredAt: -Infinity } as const
+const unready = { state: 'unready', unreadyAt: -Infinity, recoveredAt: -Infinity, readyAt: -Infinity } as const
 
 async function tryEverywhere (script: Script, stages = '100%:60'): Promise<void> {
   await script.start(stages)
