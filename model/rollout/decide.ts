@@ -90,7 +90,7 @@ export function decide (phase: Phase, look: Look): Action {
     case 'confirming':
       return waitForReports(look)
     case 'advancing':
-      return waitForLastWave(look) ?? { type: 'advance' }
+      return waitForLastWave(look) ?? waitForProof(look) ?? { type: 'advance' }
     case 'resuming':
       return { type: 'resume' }
     case 'widening':
@@ -212,6 +212,12 @@ function waitForReports ({ record, facts, tracker: { lateSince, stage } }: Look)
 function waitForLastWave ({ tracker: { wave } }: Look): Action | null {
   if (wave === null || isOver(wave)) return null
   return { type: 'wait', lookAgainMs: nextLookMsOf(wave) }
+}
+
+/** A long wave ends like a stage: with a last report, and after the probation of each successor. */
+function waitForProof ({ facts }: Look): Action | null {
+  const isUnproven = facts.judged.some(({ verdict }) => verdict.cause === 'baking')
+  return isUnproven ? { type: 'wait', lookAgainMs: lastLookMs } : null
 }
 
 /** A stage passes after its time, when all its consumers have reported once more. */

@@ -72,8 +72,13 @@ export class Tracker implements Memory {
     this.stage.watch.restartWaiting(waitedMs)
   }
 
-  /** Returns the times for the verdict on a stage. Those that have passed need no more time. */
+  /**
+   * Returns the times for the verdict on a stage. Those that have passed need no more time.
+   *
+   * @param stage undefined for a trial while none of its stages runs
+   */
   timingOf (stage: Stage | undefined, now: number): Timing {
+    if (stage === undefined && this.wave?.isLong) return this.wave.watch.timing(now)
     const isCurrent = stage !== undefined && isSameState(stage, this.#tracked)
     return isCurrent ? this.stage.watch.timing(now) : { bakeMs: 0, watchedMs: 0 }
   }

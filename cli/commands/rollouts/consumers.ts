@@ -30,7 +30,7 @@ Examples:
 async function run (tenant: string | undefined, { url, json }: NodeOptions): Promise<void> {
   const list = await listConsumers(await openCall(url), tenant, 'limit=100000')
   if (json) return printJson(list)
-  if (list.consumers.length === 0) stderr.write(`No program has reported${tenant === undefined ? '' : ' for this tenant'}. Replicas, sync and run report by default.\n`)
+  if (list.consumers.length === 0) stderr.write(`No running program reports${tenant === undefined ? '' : ' for this tenant'}. Replicas, sync and run report by default.\n`)
   else if (stdout.isTTY) printForPeople(list.consumers)
   else printForPrograms(list.consumers)
   const gaps = gapsOf(list)

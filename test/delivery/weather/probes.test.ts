@@ -25,3 +25,9 @@ test('takes back changes that break a probe, while three quarters serve', async 
 test('takes back changes that crash a program, while three quarters serve', async (t) => {
   t.strictSame(await wrongRuns(crashHarms, 2, isTakenBack), [])
 })
+
+test('aborts if the only instance of a program starts slowly, and crashes soon after', async (t) => {
+  const { result, text } = await runProbedRollout(5091, 2, crashHarms)
+  t.match(text, '"harmed":"scheduler","harm":{"kind":"crashes later"')
+  t.equal(result, 'aborted', text)
+})
