@@ -5,7 +5,7 @@ import type { SuiteOptions } from './setup.ts'
 /** The number of processes, and of the good and the bad changes each. */
 const sizes = [[1, 50], [2, 50], [3, 50], [40, 10], [300, 2]] as const
 
-/** The tests use lower seeds. */
+/** The random runs of the tests use lower seeds. */
 const firstSeed = 2001
 
 /** Counts the results of whole rollouts with percentages in a simulation. */

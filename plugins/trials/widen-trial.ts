@@ -20,13 +20,15 @@ export interface WideningScope {
 
 /** Plans the next wave towards a goal. `Budget` can still make it smaller. */
 export function widenTrial (view: TrialView, goal: Goal, scope: WideningScope): Widening {
+  // Among equal programs, the one with the oldest process is the most likely to stay for a stage.
+  const ordered = view.crews.toSorted((a, b) => startOf(a) - startOf(b))
   // A wave drops the abandoned places, so they do not count towards the goal.
-  const crews = view.crews.map((crew) => {
+  const crews = ordered.map((crew) => {
     const places = crew.places.filter((place) => !isAbandoned(place, view.now))
     return { ...crew, places }
   })
   const sizesNow = (): Size[] => crews.map(({ places }, at) => {
-    const crew = view.crews[at]!
+    const crew = ordered[at]!
     const isCheap = scope.cheap.has(crew)
     if (scope.included?.has(crew) === false) return { size: 0, picked: 0, isCheap }
     return { size: places.length + crews[at]!.free.length, picked: places.length, isCheap }
@@ -48,6 +50,10 @@ export function widenTrial (view: TrialView, goal: Goal, scope: WideningScope): 
   const reachesAll = goal === 'rest' && nextWave(sizesNow(), goal) === null
   const trial = { ...view.trialWith(crews), waves: waves + 1 }
   return { type: 'wave', wave: { isLong: wave.isLong, reachesAll }, trial }
+}
+
+function startOf ({ free }: Crew): number {
+  return free[0]?.head.startedAt ?? Number.MAX_SAFE_INTEGER
 }
 
 function limitOf (limit: string): Widening {

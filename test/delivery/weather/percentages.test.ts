@@ -46,3 +46,9 @@ test('does not give the place of a frozen process to the only other worker', asy
   const { result, hasLostLast } = await runRollout(47, 2, true)
   t.strictSame([result, hasLostLast], ['aborted', false])
 })
+
+test('gives a stage to an old single process before a job that has not declared itself', async (t) => {
+  const { result, text } = await runRollout(2012, 1, true)
+  t.match(text, '"side":"job"')
+  t.equal(result, 'aborted', text)
+})
