@@ -51,6 +51,11 @@ test('reads only the start of a body, and ends with the signal', async (t) => {
   t.not(await probe(`http://${address}/silent`, limit.signal), null)
 })
 
+test('accepts large headers, such as a content security policy', async (t) => {
+  const address = await serve(t, (_, response) => response.setHeader('content-security-policy', 'x'.repeat(20_000)).end())
+  t.equal(await probe(`http://${address}`), null)
+})
+
 test('accepts any certificate', async (t) => {
   const address = await listen(t, createSecureServer(keyPair(leaf(authority())), (_, response) => response.end()))
   t.equal(await probe(`https://${address}`), null)

@@ -8,6 +8,7 @@ import { version } from '../../../app/version.ts'
 const redirectsMax = 10
 const redirectStatuses = [301, 302, 303, 307, 308]
 const bodyBytesMax = 10 * 1024
+const maxHeaderSize = 1024 * 1024
 const headers = { 'user-agent': `changewell-probe/${version}`, accept: '*/*' }
 
 const reasons: Record<string, string> = {
@@ -52,7 +53,7 @@ async function probeHttp (first: URL, signal: AbortSignal): Promise<string | nul
 
 async function get (url: URL, signal: AbortSignal): Promise<IncomingMessage> {
   // A new agent uses no proxy and keeps no connection. A certificate rarely has the local address.
-  const options = { headers, signal, agent: false, rejectUnauthorized: false }
+  const options = { headers, maxHeaderSize, signal, agent: false, rejectUnauthorized: false }
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     (url.protocol === 'https:' ? getHttps : getHttp)(url, options, resolve).on('error', reject)
   })
