@@ -204,7 +204,7 @@ groups:
           severity: warning
         annotations:
           summary: '{{ $value }} instances of a program in {{ $labels.tenant }} are failing'
-          description: The label "program" has its name. Its instances reject their values, crash or stay unready. For the reason, run "changewell consumers" and "changewell history" for this tenant.
+          description: The label "program" has its name. Run "changewell consumers" and "changewell history" for this tenant.
 
       - alert: ChangewellManyProgramsFailing
         expr: max by (namespace, job) (changewell_failing_programs{job=~".*changewell.*"}) > 100
