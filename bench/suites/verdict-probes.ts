@@ -42,7 +42,8 @@ export async function probes (options: SuiteOptions): Promise<void> {
       'A bad change harms one program, at once or within 30 seconds after it is ready. No rule was corrected with these seeds.', '',
     '| instances | good: completed | breaks a probe: taken back | crashes: taken back | good: kept serving | bad: kept serving |',
     '| --: | --: | --: | --: | --: | --: |', ...rows, '',
-    'A run has kept serving if the change, and the restarts for it, have never taken more than a quarter of a program, or one instance.', '',
+    'A run has kept serving if the change, and the restarts for it, have never taken more than a quarter of a program, or one instance. ' +
+      'The quarter refers to the planned size. The cluster knows only the running instances, so it can take more during a rolling update.', '',
   ].join('\n'), options)
 }
 
