@@ -32,8 +32,10 @@ const holdSecondsMax = 10
  * Returns the next wave, or null if the goal is reached. One process comes first, then one of each
  * program, and then at most a quarter of each program at a time. Cheap programs reach the goal
  * before the others start.
+ *
+ * @param hasPassed true after the stages, if one of them has passed
  */
-export function nextWave (programs: readonly Size[], goal: Goal): Wave | null {
+export function nextWave (programs: readonly Size[], goal: Goal, hasPassed = false): Wave | null {
   const running = programs.filter(({ size }) => size > 0)
   const hasProtected = running.some(({ isCheap }) => !isCheap)
   const cheap = hasProtected ? running.filter(({ isCheap }) => isCheap) : []
@@ -52,7 +54,11 @@ export function nextWave (programs: readonly Size[], goal: Goal): Wave | null {
   const isFirst = running.every(isUntried)
   const chosen = new Set(isFirst ? [largestOf(untried)] : untried)
   const completesCheap = ofCheap.size > 0 && chosen.size === cheap.filter(isUntried).length
-  const isLong = (isFirst && running.length > 1) || completesCheap || typeof goal !== 'number'
+  const leads = isFirst && running.length > 1 && !hasPassed
+  // The programs with a single process share one long time, after their last quarter.
+  const hasNextQuarter = [...chosen].every(isSingle) &&
+    running.some((program) => isUntried(program) && !chosen.has(program))
+  const isLong = leads || completesCheap || (typeof goal !== 'number' && !hasNextQuarter)
   return { counts: programs.map((program) => chosen.has(program) ? 1 : 0), isLong }
 }
 

@@ -12,7 +12,7 @@ import type { Member } from '../consumers/members.ts'
 import type { Crew } from './crews.ts'
 import { cheapCrewsOf, crewsOfStage } from './stage-scope.ts'
 import type { TrialView } from './trial-view.ts'
-import { holdSecondsOf, nextWave, type Goal, type Size } from '../../model/rollout/waves.ts'
+import { holdSecondsOf, nextWave, type Goal, type Size, type Wave } from '../../model/rollout/waves.ts'
 
 interface ProgramNames {
   tenant: string
@@ -97,12 +97,14 @@ function forecastOf (
   const rows = view.crews.map((crew) => rowOf(crew, stages, cheap.has(crew)))
   // The watch after the last write.
   let seconds = watchSecondsOf(stages) + reportSeconds
+  let hasPassed = false
 
   /** @param stageSeconds the time of the stage that follows the waves */
   function playWaves (goal: Goal, reached: Row[], stageSeconds = 0): void {
     const open = reached.filter((row) => !isDoneByRing(row))
     let overlapSeconds = 0
-    for (let wave = nextWave(open, goal); wave !== null; wave = nextWave(open, goal)) {
+    const next = (): Wave | null => nextWave(open, goal, goal === 'rest' && hasPassed)
+    for (let wave = next(); wave !== null; wave = next()) {
       for (const [at, row] of open.entries()) row.picked += wave.counts[at]!
       const holdSeconds = holdSecondsOf(stages, wave)
       seconds += holdSeconds
@@ -127,6 +129,7 @@ function forecastOf (
   for (const stage of stages) {
     const hasConsumer = playStage(stage)
     if (hasConsumer) seconds += stage.seconds + reportSeconds
+    hasPassed ||= hasConsumer
     for (const row of rows) row.pickedByStage.push(row.picked)
   }
   playWaves('rest', rows)

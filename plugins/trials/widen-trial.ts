@@ -16,6 +16,8 @@ export interface WideningScope {
   cheap: ReadonlySet<Crew>
   /** The default is all crews. */
   included?: ReadonlySet<Crew>
+  /** See `nextWave`. */
+  hasPassed?: boolean
 }
 
 /** Plans the next wave towards a goal. `Budget` can still make it smaller. */
@@ -33,7 +35,7 @@ export function widenTrial (view: TrialView, goal: Goal, scope: WideningScope): 
     if (scope.included?.has(crew) === false) return { size: 0, picked: 0, isCheap }
     return { size: places.length + crews[at]!.free.length, picked: places.length, isCheap }
   })
-  const wave = nextWave(sizesNow(), goal)
+  const wave = nextWave(sizesNow(), goal, scope.hasPassed)
   if (wave === null) return { type: 'reached' }
 
   const { waves = 0, places: storedPlaces = {} } = view.trial ?? {}

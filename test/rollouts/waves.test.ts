@@ -9,9 +9,10 @@ function programsOf (text: string): Size[] {
 }
 
 /** Returns the counts of each wave. An exclamation mark follows the long ones. */
-function play (programs: Size[], goal: Goal): string[] {
+function play (programs: Size[], goal: Goal, hasPassed = false): string[] {
   const waves: string[] = []
-  for (let wave = nextWave(programs, goal); wave !== null; wave = nextWave(programs, goal)) {
+  const next = () => nextWave(programs, goal, hasPassed)
+  for (let wave = next(); wave !== null; wave = next()) {
     for (const [at, program] of programs.entries()) program.picked += wave.counts[at]!
     waves.push(wave.counts.join('') + (wave.isLong ? '!' : ''))
   }
@@ -32,7 +33,13 @@ t.test('counts the programs with one instance as one program', async (t) => {
   const programs = programsOf('1 1 1 1 1 1 1 1')
   t.strictSame(play(programs, 5), ['10000000!'])
   t.strictSame(play(programs, 50), ['01100000', '00010000'])
-  t.strictSame(play(programs, 'rest'), ['00001100!', '00000011!'])
+  t.strictSame(play(programs, 'rest'), ['00001100', '00000011!'])
+})
+
+t.test('holds the first of many single instances for long only if no stage has passed', async (t) => {
+  t.strictSame(play(programsOf('1 1 1'), 'rest'), ['100!', '010', '001!'])
+  t.strictSame(play(programsOf('1 1 1'), 'rest', true), ['100', '010', '001!'])
+  t.strictSame(play(programsOf('2 1'), 'rest', true), ['10!', '10', '01!'])
 })
 
 t.test('leaves at most a quarter of new processes to the last write', async (t) => {

@@ -68,7 +68,8 @@ export class TrialAudience implements Audience {
 
   /** Plans the next wave of the processes that no stage has reached. */
   widenRest (goal: 'rest' | 'newcomers'): Widening {
-    return widenTrial(this.#view, goal, { cheap: this.#cheap })
+    const hasPassed = this.#rollout.stages.some(({ state }) => state === 'passed')
+    return widenTrial(this.#view, goal, { cheap: this.#cheap, hasPassed })
   }
 
   /** Returns a reason why no stage, no wave and no last write may start now. */
