@@ -12,7 +12,9 @@ import type { Member } from '../consumers/members.ts'
 import type { Crew } from './crews.ts'
 import { cheapCrewsOf, crewsOfStage } from './stage-scope.ts'
 import type { TrialView } from './trial-view.ts'
-import { holdSecondsOf, nextWave, type Goal, type Size, type Wave } from '../../model/rollout/waves.ts'
+import {
+  holdSecondsOf, nextWave, type Goal, type Size, type Wave,
+} from '../../model/rollout/waves.ts'
 
 interface ProgramNames {
   tenant: string

@@ -36,7 +36,8 @@ function crashed (from: number, to: number): Process {
 
 function probed (state: Probe['state'], unreadyAt = -Infinity, recoveredAt = -Infinity, readyAt = recoveredAt): Fields {
   const reason = state === 'ready' ? {} : { reason: 'status 500' }
-  return { probe: { state, ...reason, unreadyAt: 1000 * unreadyAt, recoveredAt: 1000 * recoveredAt, readyAt: 1000 * readyAt } }
+  const times = { unreadyAt: 1000 * unreadyAt, recoveredAt: 1000 * recoveredAt, readyAt: 1000 * readyAt }
+  return { probe: { state, ...reason, ...times } }
 }
 
 const many = (number: number, make: () => Process | Process[] = running): Process[] => (
