@@ -186,7 +186,7 @@ export class Consumer {
   setReadiness ({ state, reason }: Readiness): boolean {
     const isNew = state !== this.#readiness?.state
     const hasReason = state !== 'ready' && reason !== undefined
-    this.#readiness = hasReason ? { state, reason: shorten(reason, reasonLengthMax) } : { state }
+    this.#readiness = hasReason ? { state, reason: reasonOf(reason) } : { state }
     return isNew
   }
 
@@ -230,7 +230,7 @@ export class Consumer {
 }
 
 function reportable ({ revision, reason, trial }: Rejected): Rejected {
-  return { revision, reason: shorten(reason, reasonLengthMax), trial }
+  return { revision, reason: reasonOf(reason), trial }
 }
 
 /** Returns the part of a text that a node accepts as a name. */
@@ -238,8 +238,12 @@ function labelOf (text: string): string {
   return shorten(text.replace(/\p{Cc}/gu, ''), nameLengthMax)
 }
 
-/** A node refuses unpaired surrogates, so the result has none. */
+/** A node refuses unpaired surrogates. */
+function reasonOf (text: string): string {
+  return shorten(text, reasonLengthMax).replace(/\p{Surrogate}/gu, '\ufffd')
+}
+
+/** Does not split a surrogate pair. */
 function shorten (text: string, lengthMax: number): string {
-  const start = [...text.slice(0, 2 * lengthMax)].slice(0, lengthMax).join('')
-  return start.replace(/\p{Surrogate}/gu, '\ufffd')
+  return [...text.slice(0, 2 * lengthMax)].slice(0, lengthMax).join('')
 }
