@@ -186,7 +186,7 @@ export class Consumer {
   setReadiness ({ state, reason }: Readiness): boolean {
     const isNew = state !== this.#readiness?.state
     const hasReason = state !== 'ready' && reason !== undefined
-    this.#readiness = hasReason ? { state, reason: reasonOf(reason) } : { state }
+    this.#readiness = hasReason ? { state, reason: reasonText(reason) } : { state }
     return isNew
   }
 
@@ -230,7 +230,7 @@ export class Consumer {
 }
 
 function reportable ({ revision, reason, trial }: Rejected): Rejected {
-  return { revision, reason: reasonOf(reason), trial }
+  return { revision, reason: reasonText(reason), trial }
 }
 
 /** Returns the part of a text that a node accepts as a name. */
@@ -239,7 +239,7 @@ function labelOf (text: string): string {
 }
 
 /** A node refuses unpaired surrogates. */
-function reasonOf (text: string): string {
+function reasonText (text: string): string {
   return shorten(text, reasonLengthMax).replace(/\p{Surrogate}/gu, '\ufffd')
 }
 
