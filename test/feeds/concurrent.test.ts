@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import { startNode } from '../support/node.ts'
 import { seed } from '../support/seed.ts'
@@ -64,6 +65,8 @@ async function readPages (url: string, follower: Follower, random: Random, secon
     const page = await response.json() as { changes: HistoryChange[], lastRevision: number }
     follower.seen.push(...page.changes)
     since = page.lastRevision
+    // The readers share a thread with the node. Without a pause, their empty pages would take most of its time.
+    if (page.changes.length === 0) await sleep(random.below(100))
   }
 }
 
@@ -75,7 +78,10 @@ async function readStreams (t: Test, url: string, follower: Follower, random: Ra
     const reader = await StreamReader.open(t, `${url}/changes?${queryOf(filter)}`, { framing, ...resumed })
     const enough = 1 + random.below(200)
     const position = (): string => reader.lastEventId === '' ? since : reader.lastEventId
-    await waitFor(() => reader.changes.length >= enough || Number(position()) >= follower.last, 'the changes', 60)
+    const isDone = (): boolean => reader.changes.length >= enough || Number(position()) >= follower.last
+    // A narrow filter can need all writes, so the deadline starts after the last one.
+    while (!isDone() && follower.last === Infinity) await sleep(10)
+    await waitFor(isDone, 'the changes', 60)
     reader.close()
     seen.push(...reader.changes)
     since = position()
