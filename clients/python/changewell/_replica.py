@@ -352,10 +352,12 @@ class Replica:
         """Say goodbye. The replica stays open, because other threads and exit handlers can still use it."""
         if self._pid != os.getpid():
             return
-        self._state.leave(is_crash=is_crash)
+        # The goodbye of a job means a success, but an exit handler cannot see the code of `sys.exit`.
+        is_silent = is_crash or self._is_job
+        self._state.leave(is_crash=is_silent)
         if self._file is not None:
             self._file.save()
-        if not is_crash:
+        if not is_silent:
             self._wait_for_last_report(_STOP_REPORT_SECONDS)
 
     def _wait_for_last_report(self, seconds: float) -> None:

@@ -151,6 +151,20 @@ os.read(0, 1)
                 self.assertIn("parent", [each["instance"] for each in consumers(name)])
             wait_for(lambda: len(consumers(name)) == lost)  # noqa: B023
 
+    def test_a_job_reports_no_success_for_an_unknown_exit_code(self) -> None:
+        for name, is_job in {"ending-service": False, "ending-job": True}.items():
+            program = f"""
+import os, sys
+from changewell import Consumer, Replica
+Replica({URL!r}, "acme", consumer=Consumer({name!r}, job={is_job})).open()
+os.read(0, 1)
+sys.exit(1)
+"""
+            with subprocess.Popen([sys.executable, "-c", program], stdin=subprocess.PIPE):
+                wait_for(lambda: consumers(name))  # noqa: B023
+        wait_for(lambda: not consumers("ending-service"))
+        self.assertEqual([each["job"] for each in consumers("ending-job")], [True])
+
     def test_close_ends_all_threads(self) -> None:
         with Replica(URL, "acme") as replica:
             replica.reached(put("n", 1), 60)
