@@ -27,17 +27,24 @@ export function programsTable (programs: RolloutProgram[]): string {
   const rest = programs.length > programsMax ? shown.splice(programsMax - 1) : []
   const rows = shown.map((each) => [programText(each), countsText(markCountsOf([each])), pickedText(each)])
   if (rest.length > 0) rows.push([`${rest.length} more programs`, countsText(markCountsOf(rest)), 'to see all, add --json'])
-  return table([['PROGRAM', 'INSTANCES', 'PICKED'], ...rows]) + unreadyLines(shown)
+  const problems = shown.flatMap((each) => probeProblemOf(each)?.line ?? [])
+  return table([['PROGRAM', 'INSTANCES', 'PICKED'], ...rows]) + problems.map((line) => `${line}\n`).join('')
 }
 
-/** Returns one line with a reason for each program that has an unready instance. */
-function unreadyLines (programs: RolloutProgram[]): string {
-  const lines = programs.flatMap(({ tenant, name, instances }) => {
-    const first = instances.find((each) => markOf(each) === 'unready')
-    if (first === undefined) return []
-    return `${consumerName({ tenant, name, instance: first.instance })} ${readinessText(first.readiness!)}`
-  })
-  return lines.map((line) => `${escapeLine(line)}\n`).join('')
+/**
+ * Says why one instance of a program is not ready with the new values. `kind` is the same for all
+ * instances of the program with this problem.
+ */
+export function probeProblemOf (program: RolloutProgram): { line: string, kind: string } | undefined {
+  const { tenant, name, instances } = program
+  const first = instances.find((each) => markOf(each) === 'unready') ??
+    instances.find((each) => markOf(each) === 'starting' && each.readiness!.reason !== undefined)
+  if (first === undefined) return undefined
+  const problem = readinessText(first.readiness!)
+  return {
+    line: escapeLine(`${consumerName({ tenant, name, instance: first.instance })} ${problem}`),
+    kind: `${programText(program)} ${problem}`,
+  }
 }
 
 /** Returns a text such as `web-2 (rejected), web-1 and 3 more`. */

@@ -10,7 +10,7 @@ import { isRejection, nullIfRefused, openCall, RejectedError, type Call } from '
 import { explainOldNode } from '../api/old-node.ts'
 import { SignedOutError } from '../api/session.ts'
 import { printWarning } from '../terminal/print-warning.ts'
-import { consumersText, currentStage, eventText } from '../terminal/rollout-text.ts'
+import { consumersText, currentStage, eventText, probeProblemOf } from '../terminal/rollout-text.ts'
 import { durationText } from '../terminal/time.ts'
 import { undoHint } from './listed-changes.ts'
 
@@ -145,6 +145,7 @@ function unknownResult (id: number, cause: string): ExplainedError {
 class Progress {
   /** The labels of the stages: the name of a ring, or a percentage. */
   readonly #skipped = new Set<string>()
+  readonly #probeProblems = new Set<string>()
   #eventCount = 0
   #status = ''
   #isFailing = false
@@ -158,6 +159,7 @@ class Progress {
     else if (returning !== undefined) this.#showStatus(`${returning}`, returningText(returning))
     else if (isWatched) this.#showStatus(state, 'watching the last write')
     else if (state === 'running') this.#showRunning(rollout)
+    if (state === 'running') this.#showProbeProblems(rollout)
   }
 
   showFailure ({ message }: Error): void {
@@ -198,6 +200,14 @@ class Progress {
     // In a large fleet, the counts change all the time.
     const status = state === 'baking' ? `${phase} ${minutesLeft}` : phase + counts
     this.#showStatus(status, `${phase}${counts}, ${durationText(secondsLeft)} left`)
+  }
+
+  /** A bad value looks like a slow start for minutes. Only the reason shows the difference. */
+  #showProbeProblems ({ programs = [] }: RolloutDetails): void {
+    for (const { line, kind } of programs.flatMap((each) => probeProblemOf(each) ?? [])) {
+      if (!this.#probeProblems.has(kind)) stderr.write(`  ${line}\n`)
+      this.#probeProblems.add(kind)
+    }
   }
 
   /** @param status the line is omitted while this text stays the same */

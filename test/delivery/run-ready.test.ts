@@ -96,6 +96,19 @@ t.test('keeps an unready trial until its abort, and reports the reason of an HTT
   await listed(site, 'ready')
 })
 
+t.test('prints once why an instance is still starting, while a command waits', async (t) => {
+  const { site } = await start(t, '--ready-timeout', '1h')
+  const id = (await site.run(['put', config, 'A', '"slow"', '--stages', '5%:1s'])).stdout.trim()
+  const waiting = site.start(['rollouts', 'wait', id])
+  const line = /^ *sh \(.+\) in acme\/production is starting: --ready-exec failed \(exit code 1\)$/gm
+  await waitFor(() => waiting.output.stderr.match(line) !== null, 'the reason')
+  t.equal((await site.run(['rollouts', 'show', id])).stdout.match(line)?.length, 1, 'show has it too')
+  touch(site, 'slow')
+  await waiting.ended
+  t.equal(waiting.child.exitCode, 0)
+  t.equal(waiting.output.stderr.match(line)!.length, 1)
+})
+
 t.test('probes again after the signal of --confirm-signal', async (t) => {
   const site = await Site.start(t)
   touch(site, 'old')
