@@ -66,7 +66,7 @@ const dependent = {
   'test/support': ['requirements'],
   'test/tls': ['faults'],
   'test/transfer': ['atomic'],
-  'test/tree': ['export', 'git-model'],
+  'test/tree': ['export'],
 }
 
 /** Slow files with faults, large data or many processes. */
@@ -127,14 +127,14 @@ const long = {
 /** Long files for which `.ci/run` has no time. It has shorter tests of their features. */
 const overflow = {
   'clients/contract': [
-    'files', 'learnt-addresses', 'processes', 'random.property', 'responses', 'rolling-restart', 'urls',
+    'files', 'learnt-addresses', 'moves', 'processes', 'random.property', 'responses', 'rolling-restart', 'urls',
   ],
   'test/app': ['plugins'],
   'test/auth': ['leaks.property'],
   'test/backup': ['interruptions'],
-  'test/cluster': ['disks', 'history-limits', 'many-readers', 'membership', 'restart'],
+  'test/cluster': ['disks', 'history-limits', 'many-readers', 'membership', 'recover', 'restart'],
   'test/delivery': ['churn'],
-  'test/delivery/weather': ['weather'],
+  'test/delivery/weather': ['percentages', 'weather'],
   'test/discovery': ['joining'],
   'test/expiry': ['faults'],
   'test/fairness': ['greedy'],
@@ -142,11 +142,12 @@ const overflow = {
   'test/fuzz': ['inject', 'sockets'],
   'test/raft': ['cluster-clock'],
   'test/schemas': ['commands'],
+  'test/simulation': ['mutants'],
   'test/simulation/cli': ['run-mutants'],
   'test/storage': ['change-blocks', 'pending-values'],
   'test/tls': ['cluster'],
   'test/transfer': ['load'],
-  'test/tree': ['round-trip.property'],
+  'test/tree': ['git-model', 'round-trip.property'],
 }
 
 function pathsOf (table) {

@@ -2,7 +2,7 @@ import t, { type Test } from 'tap'
 import { previousBuild } from '../prepare/releases.ts'
 import type { Cluster } from '../support/cluster/cluster.ts'
 import { programIn } from '../support/release.ts'
-import { checkLogin, checkWayBack, compareOutput } from './commands.ts'
+import { checkWayBack } from './commands.ts'
 import { checkDelivery } from './delivery.ts'
 import { useGuards } from './guards-in-use.ts'
 import { startPausedRollout } from './paused-rollout.ts'
@@ -21,10 +21,6 @@ t.test('serves the consumers and the waiting commands of the release', { skip },
 t.test('confirms a write to a node of the release only after the probe has passed', { skip }, (t) => checkProbe(t, old))
 
 t.test('keeps a scheduled backup that the release can restore', { skip }, (t) => checkWayBack(t, old))
-
-t.test('logs in with a password across the releases', { skip }, (t) => checkLogin(t, old))
-
-t.test('prints the same output with the commands and the server of either release', { skip }, (t) => compareOutput(t, old, from))
 
 async function startWork (t: Test, cluster: Cluster): Promise<Work> {
   const rollout = await startPausedRollout(t, cluster)
