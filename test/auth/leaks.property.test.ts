@@ -30,6 +30,13 @@ interface Response {
   body: any
 }
 
+interface Proposal {
+  tenants: Array<{ name: string, id: string | undefined }>
+  /** All its words. */
+  secrets: string[]
+  message?: string
+}
+
 class Run {
   readonly #random: Random
   readonly #url: string
@@ -38,8 +45,7 @@ class Run {
   #secrets = 0
   /** The last receipt of each user, and the text of its outcome. Anyone with a receipt may read this outcome. */
   readonly #receipts = new Map<User, { id: string, text: string }>()
-  /** The names of the tenants of each proposal, and all its words. */
-  readonly #proposals: Array<{ tenants: string[], secrets: string[], message?: string }> = []
+  readonly #proposals: Proposal[] = []
 
   constructor (t: Test, url: string, seed: number) {
     this.#url = url
@@ -140,11 +146,14 @@ class Run {
     }
     // A rollout would write in the background.
     if (isAboutProposal) await this.#send('admin', { method: 'POST', url: `/rollouts/${values.id}/abort`, body: {} })
-    const visible = this.#proposals.filter(({ tenants }) => tenants.every((name) => covers(users[user].read, name)))
+    // After a rename, the roles on the new name count.
+    const isReadable = ({ name, id = '' }): boolean => (
+      covers(users[user].read, this.#knowledge.tenants.get(id)?.name ?? name))
+    const visible = this.#proposals.filter(({ tenants }) => tenants.every(isReadable))
     allowed.push(new Set(visible.flatMap(({ secrets }) => secrets)))
     // The message of a rollout is for the readers of each changed tenant, like that of its last write.
     if (route.operation.operationId === 'listTenantRollouts') {
-      const reaching = this.#proposals.filter(({ tenants }) => tenants.some((name) => covers(users[user].read, name)))
+      const reaching = this.#proposals.filter(({ tenants }) => tenants.some(isReadable))
       allowed.push(new Set(reaching.flatMap(({ message }) => message ?? [])))
     }
     const context = `${user}: ${JSON.stringify(request)}\n${text}`
@@ -193,7 +202,8 @@ class Run {
 
   async #remember (id: number): Promise<void> {
     const { body, text } = await this.#send('admin', { method: 'GET', url: `/proposals/${id}` })
-    this.#proposals.push({ tenants: body.tenants, secrets: secretsIn(text), message: body.message })
+    const tenants = body.tenants.map((name: string) => ({ name, id: this.#knowledge.tenant(name)?.path.at(-1) }))
+    this.#proposals.push({ tenants, secrets: secretsIn(text), message: body.message })
   }
 
   /** Returns a lease of the user. It has a key if the user may write the key. */
