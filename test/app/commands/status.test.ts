@@ -11,6 +11,11 @@ import { startNode } from '../../support/node.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { run } from '../command.ts'
 
+/** The members can have their roles before they are ready, and before each has connected to the others. */
+async function waitUntilHealthy ({ nodes }: Cluster): Promise<void> {
+  for (const node of nodes) await waitFor(async () => (await node.get('/health')).body.status === 'up', 'a healthy node')
+}
+
 test('shows a healthy node', async (t) => {
   const { url } = await startNode(t)
   const { code, stdout, stderr } = await run(t, ['status', '--url', url])
@@ -20,6 +25,7 @@ test('shows a healthy node', async (t) => {
 
 test('shows every node of a cluster, and explains a stopped node', async (t) => {
   const cluster = await Cluster.start(t, 3)
+  await waitUntilHealthy(cluster)
   const [first, , last] = cluster.nodes
   const status = async () => {
     const { code, stdout } = await run(t, ['status', '--json', '--url', first!.url])
@@ -43,8 +49,7 @@ test('reports a node that still has a removed token in its file', async (t) => {
   const first = await cluster.add({ CHANGEWELL_AUTH_TOKENS: own.config.authTokens! })
   await cluster.add({ CHANGEWELL_AUTH_TOKENS: other.config.authTokens!, CHANGEWELL_JOIN: first.proxy.address })
   await cluster.settled()
-  // The members can have their roles before they are ready, and before each has connected to the other.
-  for (const node of cluster.nodes) await waitFor(async () => (await node.get('/health')).body.status === 'up', 'a healthy node')
+  await waitUntilHealthy(cluster)
   const status = () => run(t, ['status', '--url', first.url])
   const before = await status()
   t.equal(before.code, 0, before.stdout + before.stderr)
