@@ -147,7 +147,7 @@ class Run {
     // A rollout would write in the background.
     if (isAboutProposal) await this.#send('admin', { method: 'POST', url: `/rollouts/${values.id}/abort`, body: {} })
     // After a rename, the roles on the new name count.
-    const isReadable = ({ name, id = '' }): boolean => (
+    const isReadable = ({ name, id = '' }: Proposal['tenants'][number]): boolean => (
       covers(users[user].read, this.#knowledge.tenants.get(id)?.name ?? name))
     const visible = this.#proposals.filter(({ tenants }) => tenants.every(isReadable))
     allowed.push(new Set(visible.flatMap(({ secrets }) => secrets)))
