@@ -1,16 +1,7 @@
 /* Decides whether a checkout is newer than the commits that a tenant has got. */
 import { hash } from 'node:crypto'
+import type { AppliedCommit } from '../../formats/mark/state.ts'
 import { ancestorsMax, hasHistory, isAncestor, type Checkout } from './checkout.ts'
-
-/** The last applied commit of one repository. Several repositories can share a tenant. */
-export interface AppliedCommit {
-  /** A hash, because a remote can have credentials. */
-  repository: string
-  id: string
-  seconds: number
-  /** The results of `shortId` for its ancestors, and for the commits that were applied before it. */
-  earlier: string[]
-}
 
 export interface Order {
   /** `diverged` is a later commit that lacks the applied one, as after a force push. */

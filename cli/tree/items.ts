@@ -1,16 +1,7 @@
-/* An item is a tenant, a collection, a key, a schema or the sharing of a collection. A change affects one item. */
-import type { Change } from '../api/change.ts'
+/* Finds the items of a tree. A change affects one item. */
+import { hashOf, present, type ItemName } from '../../formats/mark/item.ts'
 import { isTemporary } from '../terminal/expiry.ts'
 import type { Tree } from './tree.ts'
-
-export type ItemName = Pick<Change, 'tenant' | 'collection' | 'key' | 'pattern' | 'shared'>
-
-/** Stands for a tenant, a collection or a sharing that exists. */
-export const present = Buffer.from('true')
-
-export function keyOf ({ tenant, collection, key, pattern, shared }: ItemName): string {
-  return JSON.stringify([tenant, collection, key, pattern, shared !== undefined])
-}
 
 /** Returns the permanent content of an item as JSON, or undefined if the tree lacks it. */
 export function contentIn (tree: Tree, { tenant, collection, key, pattern, shared }: ItemName): Buffer | undefined {
@@ -21,6 +12,10 @@ export function contentIn (tree: Tree, { tenant, collection, key, pattern, share
   const value = content?.values.get(key)
   if (value === undefined || !isTemporary(value)) return value?.data
   return value.previousJson === undefined ? undefined : Buffer.from(value.previousJson)
+}
+
+export function hashIn (tree: Tree, item: ItemName): string {
+  return hashOf(contentIn(tree, item))
 }
 
 export function * itemsOf (tree: Tree): Generator<ItemName> {

@@ -1,15 +1,15 @@
 /* Compares a folder and a cluster with their mark, to find the side that has changed an item. */
-import { hash } from 'node:crypto'
+import { keyOf, type ItemName } from '../../formats/mark/item.ts'
+import type { MarkEntry } from '../../formats/mark/state.ts'
 import { isWithin } from '../../model/names.ts'
 import { nameOf } from '../api/item.ts'
 import { hideSecrets } from '../terminal/hide-secrets.ts'
 import { changedFields, hasFields } from './changed-fields.ts'
 import { subjectOf } from './describe-plan.ts'
-import { containersOf, contentIn, itemsOf, keyOf, type ItemName } from './items.ts'
-import type { MarkEntry } from './mark.ts'
+import { containersOf, contentIn, hashIn, itemsOf } from './items.ts'
 import type { HeldChange, Plan, PlannedChange } from './plan.ts'
 import type { Folder } from './read-folder.ts'
-import { normalizedJson, type Tree } from './tree.ts'
+import type { Tree } from './tree.ts'
 
 /** After a write of more fields is taken back, each new value of the key is a conflict. */
 const fieldsMax = 16
@@ -142,11 +142,4 @@ export function entriesOfGoneTenant ({ top, tree }: Folder): Map<string, MarkEnt
 /** Returns true if a value of `--overwrite` names an item or one of its containers. */
 export function isNamed (item: ItemName, name: string): boolean {
   return isWithin(nameOf(item.tenant, item.collection, item.key), name) || subjectOf(item) === name
-}
-
-/** 66 bits are enough, because a hash is only compared with those of the same item. */
-function hashIn (tree: Tree, item: ItemName): string {
-  const content = contentIn(tree, item)
-  if (content === undefined) return ''
-  return hash('sha256', content.includes('\\') ? normalizedJson(content) : content, 'base64url').slice(0, 11)
 }

@@ -1,4 +1,4 @@
-import { stringOr } from '../../model/json/json-text.ts'
+import { normalizedJson } from '../../model/json/normalized-json.ts'
 import type { StreamCall } from '../api/call.ts'
 import type { Value } from '../api/item.ts'
 import { readSubtree, type Moment } from '../api/subtree.ts'
@@ -52,14 +52,8 @@ export async function readTree (send: StreamCall, top: string, moment?: Moment):
   return tree
 }
 
-const strings = stringOr(/(?!)/)
-
 /** Compares JSON texts. Only the escapes in strings may differ, because other formats cannot keep them. */
 export function isSameJson (a: Buffer, b: Buffer): boolean {
   if (a.equals(b)) return true
   return (a.includes('\\') || b.includes('\\')) && normalizedJson(a) === normalizedJson(b)
-}
-
-export function normalizedJson (json: Buffer): string {
-  return json.toString().replace(strings, (text) => JSON.stringify(JSON.parse(text)))
 }

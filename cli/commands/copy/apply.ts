@@ -15,7 +15,7 @@ import { isTemporary } from '../../terminal/expiry.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { shortId } from '../../tree/commit-order.ts'
 import { subjectOf } from '../../tree/describe-plan.ts'
-import { keyOf } from '../../tree/items.ts'
+import { keyOf } from '../../../formats/mark/item.ts'
 import { assertInEffect } from './held.ts'
 import {
   abortContradicting, covers, describePending, isContradicting, overlaps, overtakenError,

@@ -8,7 +8,8 @@ import type { KeyHistory } from '../../../presentation/responses.ts'
 import { nullIfRefused, type Call } from '../../api/call.ts'
 import { keyPath } from '../../api/paths.ts'
 import { changesText, heldLines, listedHeld, subjectOf } from '../../tree/describe-plan.ts'
-import { containersOf, keyOf } from '../../tree/items.ts'
+import { keyOf } from '../../../formats/mark/item.ts'
+import { containersOf } from '../../tree/items.ts'
 import type { HeldChange } from '../../tree/plan.ts'
 
 /** Adds the last write to the changes of keys that a plan lists. */

@@ -7,9 +7,8 @@ import { explainOldNode } from '../../api/old-node.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import type { Checkout } from '../../tree/checkout.ts'
 import { orderOf, shortId, withCheckout } from '../../tree/commit-order.ts'
-import {
-  decodeState, encodeState, markPath, readMark, type MarkEntry, type MarkState, type StoredMark,
-} from '../../tree/mark.ts'
+import { emptyState, encodeState, type MarkEntry, type MarkState } from '../../../formats/mark/state.ts'
+import { decodeState, markPath, readMark, type StoredMark } from '../../tree/mark.ts'
 
 export interface MarkOptions {
   git?: true
@@ -34,14 +33,14 @@ export async function fetchMark (call: Call, tenant: string, options: MarkOption
 
 /** @throws ExplainedError if the checkout is older than the mark, unless the command writes nothing */
 export function markingOf (stored: StoredMark, top: string, checkout: Checkout | null, options: MarkOptions): Marking {
-  let state: MarkState | null = null
+  let state = emptyState()
   try {
     if (stored.content !== null) state = decodeState(stored.content, top)
   } catch (error) {
     if (checkout !== null && !options.overwrite?.includes(top)) throw error
   }
   const isOptional = checkout === null || options.propose === true
-  const marking = { ...stored, tenant: top, isOptional, entries: state?.entries ?? null, commits: state?.commits ?? [] }
+  const marking = { ...stored, ...state, tenant: top, isOptional }
   if (checkout === null) return marking
   const order = orderOf(checkout, marking.commits)
   const [own, other] = [checkout.id, order.other ?? ''].map(shortId)
@@ -62,8 +61,8 @@ export function markingOf (stored: StoredMark, top: string, checkout: Checkout |
  * @throws ExplainedError if the mark of `--git` is too large
  */
 export function markChangeOf (marking: Marking, entries: Map<string, MarkEntry> | null): MarkChange {
-  const { tenant, kind, version, commits } = marking
-  const content = encodeState({ commits, entries })
+  const { tenant, kind, version } = marking
+  const content = encodeState({ ...marking, entries })
   if (content.length <= markLimits.contentBytes) return { tenant, kind, ifVersion: version, content }
   if (kind === 'folder') return { tenant, kind, ifVersion: version, content: '' }
   throw new ExplainedError(`nothing was written, because the folder has too many keys for --git: its mark would have ${bytesText(content.length)}, ` +

@@ -7,7 +7,7 @@ import { isRolling } from '../../../model/proposal-record.ts'
 import { isRejection, type Call } from '../../api/call.ts'
 import { renderChange } from '../../api/change.ts'
 import { subjectOf } from '../../tree/describe-plan.ts'
-import { keyOf } from '../../tree/items.ts'
+import { keyOf } from '../../../formats/mark/item.ts'
 import type { Pending } from './pending.ts'
 import type { Plan, PlannedChange } from '../../tree/plan.ts'
 
