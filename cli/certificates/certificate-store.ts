@@ -1,5 +1,5 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
-import { access, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { lstat, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { join } from 'node:path'
 import { makeDirectory } from '../../lib/disk/directory.ts'
@@ -48,17 +48,24 @@ export class CertificateStore {
     return join(this.#directory, file)
   }
 
+  /** Returns true also for a link whose target is missing, such as a key on a disk that is not mounted. */
   async has (file: string): Promise<boolean> {
-    return access(this.path(file)).then(() => true, () => false)
+    return lstat(this.path(file)).then(() => true, ({ code }: NodeJS.ErrnoException) => {
+      if (code === 'ENOENT' || code === 'ENOTDIR') return false
+      throw new ExplainedError(`cannot read ${this.path(file)} (${code}). Check its permissions.`)
+    })
   }
 
   /**
    * Returns the number of days until a certificate expires. The result is negative if the certificate or its key is
    * missing, damaged, or not signed by the CA.
+   *
+   * @throws ExplainedError if a file exists but cannot be read
    */
   async daysLeft (file: string, authority: AuthorityName): Promise<number> {
+    if (!await this.has(`${file}.pem`) || !await this.has(`${file}.key`)) return -1
+    const [own, above] = await Promise.all([file, authority].map((name) => this.#read(name)))
     try {
-      const [own, above] = await Promise.all([file, authority].map((name) => this.#read(name)))
       const certificate = new X509Certificate(own!.certificate)
       const signer = new X509Certificate(above!.certificate)
       const isValid = certificate.checkPrivateKey(createPrivateKey(own!.key)) &&

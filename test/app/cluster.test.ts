@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'tap'
 import { clusterCertificates } from '../../cli/certificates/cluster-certificates.ts'
@@ -120,6 +120,18 @@ function pidsIn (dir: string): number[] {
   const logs = [1, 2, 3].map((n) => join(dir, `node-${n}.log`)).filter((path) => existsSync(path))
   return logs.flatMap((path) => /"pid":(\d+)/.exec(readFileSync(path, 'utf8'))?.[1] ?? []).map(Number)
 }
+
+test('replaces no certificate if a key exists but cannot be read', async (t) => {
+  const dir = tempDir(t)
+  await clusterCertificates(dir)
+  for (const name of ['server', 'ca']) {
+    const before = readFileSync(join(dir, `${name}.pem`))
+    rmSync(join(dir, `${name}.key`))
+    symlinkSync(`${name}.key`, join(dir, `${name}.key`))
+    await t.rejects(clusterCertificates(dir), { message: new RegExp(`^cannot read \\S+/${name}\\.key \\(ELOOP\\)`) })
+    t.strictSame(readFileSync(join(dir, `${name}.pem`)), before)
+  }
+})
 
 test('renews certificates that expire soon or do not match their CA', async (t) => {
   const dir = tempDir(t)
