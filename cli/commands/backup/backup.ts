@@ -1,4 +1,5 @@
-import { createReadStream, existsSync } from 'node:fs'
+import { createReadStream } from 'node:fs'
+import { stat } from 'node:fs/promises'
 import { stderr, stdout } from 'node:process'
 import type { Readable } from 'node:stream'
 import { Option, type Command } from 'commander'
@@ -8,7 +9,7 @@ import { extendBackupFile, verifyParts, writeBackupFile, type VerifiedPart } fro
 import { clusterVersionOf } from '../../../formats/backup/header.ts'
 import { BackupError } from '../../../formats/backup/members.ts'
 import { verifyBackup, type BackupSummary } from '../../../formats/backup/read.ts'
-import { makeDirectory } from '../../../lib/disk/directory.ts'
+import { makeDirectory, nullIfMissing } from '../../../lib/disk/directory.ts'
 import { counted, describeBackup, readWithProgress } from '../../transfer/backup-input.ts'
 import { isStandardOutput, printed } from '../../files/standard-output.ts'
 import { openStreamCall, RejectedError, type StreamCall } from '../../api/call.ts'
@@ -62,8 +63,9 @@ async function run (file: string | undefined, options: Options, command: Command
   const path = file ?? since ?? dir!
   if (stdout.isTTY && isStandardOutput(path)) command.error('a backup is binary data. Redirect standard output, or choose a file.')
   try {
+    const hasFile = since !== undefined && !isStandardOutput(since) && await stat(since).catch(nullIfMissing) !== null
     if (dir !== undefined) await saveInDirectory(dir, options)
-    else if (since !== undefined && !isStandardOutput(since) && existsSync(since)) await extend(since, options)
+    else if (hasFile) await extend(since, options)
     else await save(path, null, options)
   } catch (error) {
     throw explainPathFailure(error, path)
