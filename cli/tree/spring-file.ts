@@ -46,6 +46,17 @@ export function relaxedName (key: string): string {
     .replace(/(\[.*?\])|[^[]+/g, (part, brackets?: string) => brackets ?? part.toLowerCase().replace(/[-_]/g, ''))
 }
 
+/** Returns true if a placeholder with this name finds all spellings. Spring looks up any other name exactly. */
+export function isCanonical (key: string): boolean {
+  return !/[A-Z_]/.test(key.replace(/\[.*?\]/g, ''))
+}
+
+/** Returns true for `maxSize` and `MAX_SIZE`, but not for `KEY_URL` and `KEYURL`. Names.java has the same rule. */
+export function haveSameWords (a: string, b: string): boolean {
+  const wordsOf = (key: string): string => key.replace(/_|(?<=[a-z\d])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])/g, '-').toLowerCase()
+  return wordsOf(a) === wordsOf(b)
+}
+
 function documentOf (tree: Tree, place: string): SpringDocument {
   const fail = (text: string): never => { throw new ExplainedError(escapeLine(`${place}: ${text}`)) }
   if (!(tree instanceof Map)) return fail('the document must contain an object.')

@@ -8,7 +8,9 @@ import { printWarning } from '../terminal/print-warning.ts'
 import { stemOfFile } from './file-names.ts'
 import type { PlannedChange } from './plan.ts'
 import type { CollectionSource } from './source-file.ts'
-import { readSpringFile, relaxedName, type Property, type SpringDocument } from './spring-file.ts'
+import {
+  haveSameWords, isCanonical, readSpringFile, relaxedName, type Property, type SpringDocument,
+} from './spring-file.ts'
 
 /** The collection that has the properties, in each tenant. */
 export const springCollection = 'config'
@@ -44,8 +46,8 @@ export async function readSpringRepository (folder: string, paths: string[], cho
   const profiles = [...named, ...chosen?.flatMap((combination) => combination.split('+')) ?? []]
   const applications = new Set([...files.keys()].map((stem) => applicationOf(stem, profiles)).sort())
   applications.delete(common)
-  if (chosen === undefined) warnOfUnknownProfiles(applications)
 
+  const warnings = new Set<string>()
   let keyCount = 0
   function tenantOf (properties: Properties, inherited: Properties): SpringTenant {
     const own = [...properties].filter(([key, property]) => inherited.get(key) !== property)
@@ -55,17 +57,20 @@ export async function readSpringRepository (folder: string, paths: string[], cho
     const places = new Map(own.map(([key, { place }]) => [key, place]))
     return { source: { path: folder, members, placeOf: async (key) => places.get(String(key))! }, children: new Map() }
   }
-  const defaults = merged((files.get(common) ?? []).filter(({ condition }) => condition === null))
+  const defaults = merged((files.get(common) ?? []).filter(({ condition }) => condition === null), warnings)
   const top = tenantOf(defaults, new Map())
   for (const combination of new Set(chosen ?? named)) {
     const active = combination.split('+')
-    const inherited = propertiesOf(files, [common], active)
+    const inherited = merged(documentsOf(files, [common], active), warnings)
     const tenant = tenantOf(inherited, defaults)
     for (const name of applications) {
-      tenant.children.set(name, tenantOf(propertiesOf(files, [common, name], active), inherited))
+      const properties = merged(documentsOf(files, [common, name], active), warnings)
+      tenant.children.set(name, tenantOf(properties, inherited))
     }
     top.children.set(combination, tenant)
   }
+  for (const warning of warnings) printWarning(escapeLine(warning))
+  if (chosen === undefined) warnOfUnknownProfiles(applications)
   return top
 }
 
@@ -115,17 +120,30 @@ function applicationOf (stem: string, profiles: string[]): string {
 }
 
 /** Files of profiles win over the others, a later profile over an earlier one, and then a later name. */
-function propertiesOf (files: Files, names: string[], active: string[]): Properties {
+function documentsOf (files: Files, names: string[], active: string[]): SpringDocument[] {
   const stems = [...names, ...active.flatMap((profile) => names.map((name) => `${name}-${profile}`))]
-  return merged(stems.flatMap((stem) => files.get(stem) ?? []).filter(({ condition }) => condition?.(active) ?? true))
+  return stems.flatMap((stem) => files.get(stem) ?? []).filter(({ condition }) => condition?.(active) ?? true)
 }
 
-/** A later document also replaces other spellings of a name, because a collection has no order of precedence. */
-function merged (documents: SpringDocument[]): Properties {
+/**
+ * A later document also replaces other spellings of a name, because a collection has no order of precedence.
+ *
+ * @param warnings receives the names for which an application can get other values than from the files
+ */
+function merged (documents: SpringDocument[], warnings: Set<string>): Properties {
   const result: Properties = new Map()
   for (const { properties } of documents) {
-    const byName = new Map([...properties].map(([key, property]) => [relaxedName(key), property]))
-    for (const [key, property] of result) result.set(key, byName.get(relaxedName(key)) ?? property)
+    const byName = new Map([...properties.keys()].map((key) => [relaxedName(key), key]))
+    for (const [key, { data }] of result) {
+      const later = byName.get(relaxedName(key))
+      if (later === undefined || properties.has(key)) continue
+      const isReplaced = isCanonical(key) || haveSameWords(key, later)
+      if (isReplaced) result.set(key, properties.get(later)!)
+      if (isCanonical(key) || data.equals(properties.get(later)!.data)) continue
+      warnings.add(isReplaced
+        ? `${key} gets the value of ${later}, also in the placeholder \${${key}}. If they are two properties, rename one`
+        : `${key} and ${later} stay two keys, but @ConfigurationProperties can bind either value. If they are one property, use one spelling`)
+    }
     for (const [key, property] of properties) result.set(key, property)
   }
   return result

@@ -49,6 +49,14 @@ test('gives each tenant only the values that it does not inherit', async (t) => 
   })
 })
 
+test('keeps the value of a name that Spring looks up exactly, and names both keys', async (t) => {
+  const files = { 'application.properties': 'KEY_URL=a\nmaxsize=1', 'shop.properties': 'KEYURL=b\nMAX_SIZE=2' }
+  t.strictSame((await read(files))['a/default/shop'], { KEYURL: 'b', MAX_SIZE: '2', maxsize: '2' })
+  matches(t, await changewell('apply', withFiles(tempDir(t), files), 'spelled', '--spring', '--dry-run'), {
+    code: 0, stderr: /^[^\n]*KEY_URL and KEYURL stay two keys[^\n]*\n$/,
+  })
+})
+
 test('takes the end of a file name for a profile only if the profile is known', async (t) => {
   const files = { 'shop.yml': 'a: 1\n---\nspring.profiles: default\nb: 1', 'shop-eu.yml': 'a: 2' }
   t.strictSame(await read(files, { springProfiles: ['default', 'eu'] }), {

@@ -10,6 +10,7 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyN
 final class Names {
     private static final Pattern INDEX = Pattern.compile("\\[\\d+].*", Pattern.DOTALL);
     private static final Pattern LETTER_OUTSIDE_ASCII = Pattern.compile("[\\p{L}&&\\P{ASCII}]");
+    private static final Pattern WORD_BREAK = Pattern.compile("_|(?<=[a-z\\d])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])");
 
     private Names() {}
 
@@ -17,6 +18,16 @@ final class Names {
         // Spring would drop these letters, and so make different names equal.
         String ascii = LETTER_OUTSIDE_ASCII.matcher(property).replaceAll(found -> "u" + found.group().codePointAt(0));
         return ConfigurationPropertyName.adapt(ascii, '.');
+    }
+
+    /** Returns true if a placeholder with this name finds all spellings. Spring looks up any other name exactly. */
+    static boolean isCanonical(String property) {
+        return ConfigurationPropertyName.isValid(property);
+    }
+
+    /** Returns true for {@code maxSize} and {@code MAX_SIZE}, but not for {@code KEY_URL} and {@code KEYURL}. */
+    static boolean haveSameWords(String one, String other) {
+        return WORD_BREAK.matcher(one).replaceAll("-").equalsIgnoreCase(WORD_BREAK.matcher(other).replaceAll("-"));
     }
 
     /** Returns the name of the outermost list that contains a property, or else the property itself. */

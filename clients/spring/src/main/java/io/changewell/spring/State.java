@@ -43,7 +43,14 @@ record State(long revision, String digest, MapPropertySource source, Map<String,
             merge.add(key, parts);
         }
         String digest = UUID.nameUUIDFromBytes(texts.toString().getBytes(StandardCharsets.UTF_8)).toString();
-        MapPropertySource source = new MapPropertySource(location.toString(), merge.properties());
+        MapPropertySource source = new MapPropertySource(location.toString(), merge.properties()) {
+            /** Binding takes any of the listed spellings, so the list has only those of the winner. */
+            @Override
+            public String[] getPropertyNames() {
+                return Stream.of(super.getPropertyNames())
+                    .filter(name -> !merge.exactOnly.contains(name)).toArray(String[]::new);
+            }
+        };
         return new State(view.revision(), digest, source, merge.hiding);
     }
 
