@@ -3,9 +3,9 @@ import { test } from 'tap'
 import { commentsIn } from '../../formats/config/edit/edit.ts'
 import { isSameTree } from '../../formats/config/edit/match-items.ts'
 import type { Format } from '../../formats/config/parse/format.ts'
-import type { Tree } from '../../formats/config/parse/tree.ts'
-import fc from '../support/fast-check.ts'
-import { edited, editsOf, samples, treeIn } from './edits.ts'
+import { jsonOf, type Tree } from '../../formats/config/parse/tree.ts'
+import fc, { holds } from '../support/fast-check.ts'
+import { edited, editsOf, samples, spelledSamples, treeIn } from './edits.ts'
 
 const isMap = (tree: Tree): boolean => tree instanceof Map
 
@@ -40,5 +40,29 @@ for (const format of Object.keys(samples) as Format[]) {
       assert.deepEqual((await commentsIn(result, format))!.sort(), (await commentsIn(content, format))!.sort())
     }), { numRuns: Number(process.env.RUNS ?? 100) })
     t.ok(withAllComments > 0, 'some edits had to keep all comments')
+  })
+}
+
+/** The JSON texts of the values of `spelledSamples`, and their texts in the files. */
+const spellings = {
+  yaml: [['"on"', 'on'], ['"off"', 'off'], ['"2020-02-02"', '2020-02-02'], ['"2021-03-03"', '2021-03-03'], ['"22:22"', '22:22'],
+    ['"1_000"', '1_000'], ['549755813887', '0x7fffffffff'], ['"1.10"', "'1.10'"]],
+  toml: [['"2020-02-02"', '2020-02-02'], ['"2021-03-03"', '2021-03-03'], ['"07:30:00"', '07:30:00'],
+    ['549755813887', '0x7fffffffff'], ['1000000000000', '1_000_000_000_000'], ['"C:\\\\jobs"', "'C:\\jobs'"]],
+} as const
+
+for (const format of ['yaml', 'toml'] as const) {
+  test(`keeps the text of each unchanged value after any edit of ${format}`, async (t) => {
+    // After several changes, an item of a list can look like a new one.
+    await holds(t, fc.asyncProperty(editsOf(format, [spelledSamples[format]], 1), async ({ text, change }) => {
+      const wanted = change((await treeIn(Buffer.from(text), format))!)
+      const result = (await edited(Buffer.from(text), format, wanted))!
+      const after = (await treeIn(result, format))!
+      for (const [name, value] of wanted) assert.ok(isSameTree(after.get(name)!, value), name)
+      for (const [json, source] of spellings[format]) {
+        assert.ok(!result.includes(json), `${json} in ${result}`)
+        assert.equal(result.includes(source) || !jsonOf(wanted).includes(json), true, source)
+      }
+    }), { numRuns: Number(process.env.RUNS ?? 60) })
   })
 }

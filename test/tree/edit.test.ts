@@ -1,4 +1,6 @@
+/* eslint-disable no-template-curly-in-string -- the files contain references to variables */
 import { test } from 'tap'
+import { editFile } from '../../formats/config/edit/edit.ts'
 import type { Format } from '../../formats/config/parse/format.ts'
 import { treeOf, type Members } from '../../formats/config/parse/tree.ts'
 import { edited } from './edits.ts'
@@ -33,6 +35,14 @@ const cases: Record<Format, Case[]> = {
       'a: &x\n  p: 1\n  q: 1\nb:\n  p: 1\n  r: 1 # c\n'],
     ['keeps a byte order mark and mixed line ends', '\ufeffa: 1\r\nb: 2\nc: 3\r\n', { a: 1, b: 4, c: 3, d: [5] }, '\ufeffa: 1\r\nb: 4\nc: 3\r\nd:\r\n  - 5\r\n'],
     ['adds no line end to an unchanged last line', 'a: 1\nb: 2', { a: 3, b: 2 }, 'a: 3\nb: 2'],
+    ['empties a list in the column of its key', '# c\na:\n- 1\nb:\n  c: 1\n', { a: [], b: {}, d: { e: [] } }, '# c\na: []\nb: {}\nd:\n  e: []\n'],
+    ['keeps the text of a value in place of an alias', 'a: &x [on, "on", 0x10, 1e3, ~]\nb: *x\n', '{"b":["on","on",16,1e3,null]}',
+      'b:\n  - on\n  - "on"\n  - 0x10\n  - 1e3\n  - ~\n'],
+    ['keeps the text of merged fields', 'a: &x {on: 2026-01-01, 80: 1, q: 1}\nb:\n  <<: *x\n', '{"b":{"on":"2026-01-01","80":1}}', 'b:\n  on: 2026-01-01\n  80: 1\n'],
+    ['quotes a text that moves into brackets', 'a: &x b,c\nb: [*x]\n', { b: ['b,c'] }, 'b: ["b,c"]\n'],
+    ['keeps the text in a map without colons', 'a: [b: yes, {c, d: no}]\n', { a: [{ b: 'yes', e: 1 }, { c: 1, d: 'no' }] }, 'a: [{b: yes, e: 1}, {c: 1, d: no}]\n'],
+    ['keeps the type that a changed value has in YAML 1.1', 'a: on\nb: 2026-01-01\nc: on\nd: 1_000\n', { a: 'off', b: '2027-01-01', c: '2027-01-01', d: '12' },
+      'a: off\nb: 2027-01-01\nc: "2027-01-01"\nd: "12"\n'],
     ['refuses several documents', 'a: 1\n---\na: 2\n', { a: 3 }, null],
   ],
   json: [
@@ -47,6 +57,10 @@ const cases: Record<Format, Case[]> = {
     ['adds a key before the first table', '# c\n[t]\na = 1\n', { t: { a: 1, b: 2 }, k: 1, u: { v: 1 } }, 'k = 1\n\n# c\n[t]\na = 1\nb = 2\n\n[u]\nv = 1\n'],
     ['uses dotted keys for a table before a new field', '[t]\na = 1\n[t.u]\nb = 1 # c\n', { t: { a: 1, u: { b: 1 }, z: 1 } }, '[t]\na = 1\nu.b = 1 # c\nz = 1\n'],
     ['edits an array of tables', '[[s]]\nn = 1\n[[s]]\nn = 2 # c\n', { s: [{ n: 2 }, { n: 3 }] }, '[[s]]\nn = 2 # c\n\n[[s]]\nn = 3\n'],
+    ['keeps the text in a table with dotted keys', 't = { a.b = 2026-01-01, c = 0xff, d = 1 }\n', { t: { a: { b: '2026-01-01' }, c: 255, d: 2 } },
+      't = {a = {b = 2026-01-01}, c = 0xff, d = 2}\n'],
+    ['keeps the text of tables that move into brackets', '[[s]]\nd = 07:30:00\n', { s: [{ d: '07:30:00' }, 1] }, 's = [{d = 07:30:00}, 1]\n'],
+    ['keeps the type of a changed date', 'a = 2026-01-01\nb = 2026-01-01\n', { a: '2027-02-03', b: '2027-02-30' }, 'a = 2027-02-03\nb = "2027-02-30"\n'],
     ['refuses null', 'a = 1\n', { a: null }, null],
   ],
   properties: [
@@ -57,6 +71,11 @@ const cases: Record<Format, Case[]> = {
   env: [
     ['keeps export, quotes and comments', 'export B="x" # one\nexport A=y # two\n', { B: 'v', A: 'a b', C: '1' }, 'export B="v" # one\nexport A=\'a b\' # two\nexport C=1\n'],
     ['does not put $ in double quotes', 'A="x"\n', { A: '$HOME' }, "A='$HOME'\n"],
+    ['keeps references expandable', 'A="${N}"\nB=$N/a\nC=${N}\nD="$(id -u)"\n', { A: '${N}/${M:-x}', B: '$N/b', C: '${M} c', D: '$(id -u):0' },
+      'A="${N}/${M:-x}"\nB=$N/b\nC="${M} c"\nD="$(id -u):0"\n'],
+    ['does not expand a password, a new command or a literal', 'A="${N}"\nB="${N}"\nC=\'${N}\'\n', { A: 'pa$word', B: '$(id)', C: '${M}' },
+      "A='pa$word'\nB='$(id)'\nC='${M}'\n"],
+    ['refuses a reference beside a text that needs single quotes', 'A="${N}"\n', { A: '${N} $(id)' }, null],
     ['ignores a name inside a value', 'A="x\nB=1\n"\nB=2\n', { A: 'x\nB=1\n' }, 'A="x\nB=1\n"\n'],
   ],
 }
@@ -70,6 +89,11 @@ for (const [format, list] of Object.entries(cases) as Array<[Format, Case[]]>) {
     }
   })
 }
+
+test('does not take a bug for a layout that it cannot edit', async (t) => {
+  // No caller passes invalid JSON.
+  await t.rejects(editFile(Buffer.from('A=x\n'), 'env', new Map([['A', Buffer.from('"\\x"')]])), SyntaxError)
+})
 
 test('keeps UTF-16, and comments in another encoding', async (t) => {
   const encodings = [

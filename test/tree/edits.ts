@@ -64,6 +64,18 @@ flow: {
     a: 1, # one
     b: [*host, 2],
 }
+`, `# As kubectl writes lists
+hosts:
+- a
+limits:
+  ports:
+  - 1
+  groups:
+  - name: a
+    members:
+    - b
+only:
+  key: 1
 `],
   json: [`// The header
 {
@@ -142,6 +154,35 @@ b"
 `],
 }
 
+/** Each scalar has a text that an export would not write, and no random change has one of these values. */
+export const spelledSamples = {
+  yaml: `base: &base
+  debug: on
+  since: &day 2020-02-02
+  mask: 0x7fffffffff
+  ports: &ports
+  - 22:22
+  - 1_000
+copy: *base
+staging:
+  <<: *base
+  ratio: 1e30
+days: [*day, until: 2021-03-03, {flag, quiet: off}]
+more:
+- *ports
+- '1.10'
+`,
+  toml: `limits = { since.day = 2020-02-02, mask = 0x7fffffffff, count = 1_000_000_000_000 }
+
+[[jobs]]
+at = 07:30:00
+path = 'C:\\jobs'
+
+[[jobs]]
+until = 2021-03-03
+`,
+}
+
 export async function treeIn (content: Buffer, format: Format): Promise<Members | null> {
   const members = await membersOf(content, `file.${format}`)
   return members && new Map([...members].map(([name, json]) => [name, treeOf(json.toString())]))
@@ -163,8 +204,10 @@ function valuesOf (format: Format): fc.Arbitrary<unknown> {
   })).value
 }
 
-/** Generates a sample, and up to four changes at any depth. */
-export function editsOf (format: Format): fc.Arbitrary<{ text: string, change: (members: Members) => Members }> {
+/** Generates a sample, and changes at any depth. */
+export function editsOf (
+  format: Format, texts = samples[format], changesMax = 4
+): fc.Arbitrary<{ text: string, change: (members: Members) => Members }> {
   const change = fc.record({
     type: fc.constantFrom('set', 'add', 'remove', 'move'),
     container: fc.nat(),
@@ -172,8 +215,8 @@ export function editsOf (format: Format): fc.Arbitrary<{ text: string, change: (
     name: format === 'env' ? fc.constantFrom('A', 'B', 'NAME') : anyText,
     json: valuesOf(format).map((value) => JSON.stringify(value)),
   })
-  const changes = fc.array(change, { minLength: 1, maxLength: 4 })
-  return fc.record({ text: fc.constantFrom(...samples[format]), changes })
+  const changes = fc.array(change, { minLength: 1, maxLength: changesMax })
+  return fc.record({ text: fc.constantFrom(...texts), changes })
     .map(({ text, changes }) => ({
       text,
       changes,

@@ -1,15 +1,16 @@
 /** Checks edited files with the readers of other programs. Each program starts once and reads all files. */
+/* eslint-disable no-template-curly-in-string -- the files contain references to variables */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parse as parseDotenv } from 'dotenv'
 import { test } from 'tap'
 import type { Format } from '../../formats/config/parse/format.ts'
-import { jsonOf } from '../../formats/config/parse/tree.ts'
+import { jsonOf, treeOf, type Members } from '../../formats/config/parse/tree.ts'
 import fc from '../support/fast-check.ts'
 import { skipOutsideCi, without } from '../support/requirements.ts'
 import { tempDir } from '../support/temp-dir.ts'
-import { edited, editsOf, treeIn } from './edits.ts'
+import { edited, editsOf, spelledSamples, treeIn } from './edits.ts'
 
 async function editedFiles (format: Format): Promise<{ texts: string[], values: unknown[] }> {
   const [texts, values]: [string[], unknown[]] = [[], []]
@@ -30,6 +31,35 @@ for (const [format, module, load] of [['yaml', 'yaml', 'safe_load'], ['toml', 't
     t.strictSame(JSON.parse(execFileSync('python3', ['-c', script], { input: JSON.stringify(texts), encoding: 'utf8' })), values)
   })
 }
+
+for (const [format, module, load] of [['yaml', 'yaml', 'safe_load'], ['toml', 'tomllib', 'loads']] as const) {
+  test(`python reads the same types from the rest of ${format} after a key is removed`, { skip: withoutPython }, async (t) => {
+    const content = Buffer.from(spelledSamples[format])
+    const wanted = (await treeIn(content, format))!
+    // In YAML, the aliases lose their anchors. In TOML, the inline table is written again.
+    const [parent, name, statement] = format === 'yaml'
+      ? [wanted, 'base', 'del a["base"]']
+      : [wanted.get('limits') as Members, 'count', 'del a["limits"]["count"]']
+    parent.delete(name)
+    const input = JSON.stringify([content, await edited(content, format, wanted)].map(String))
+    const script = `import json, sys, ${module}; a, b = map(${module}.${load}, json.load(sys.stdin)); ${statement}; print(a); print(b)`
+    const [before, after] = execFileSync('python3', ['-c', script], { input, encoding: 'utf8' }).split('\n')
+    t.equal(after, before)
+  })
+}
+
+test('sh and Docker Compose still expand the references of an edited .env file', { skip: without('docker-compose') }, async (t) => {
+  const cwd = tempDir(t)
+  const wanted = { N: 'n', A: '${N}/a ${M:-m}', B: '$N/b', C: '${N} c', D: 'pa$word', E: '${N}e' }
+  const before = Buffer.from('N=n\nA="${N}"\nB=$N\nC=${N} # c\nD="${N}"\nE=\'${N}\'\n')
+  writeFileSync(join(cwd, 'x.env'), (await edited(before, 'env', treeOf(JSON.stringify(wanted)) as Members))!)
+  writeFileSync(join(cwd, 'compose.yaml'), 'services: {a: {image: a, env_file: x.env}}')
+  const output = (program: string, ...args: string[]): string => (
+    execFileSync(program, args, { cwd, encoding: 'utf8', env: { PATH: process.env.PATH } }))
+  const expanded = { ...wanted, A: 'n/a m', B: 'n/b', C: 'n c' }
+  t.equal(output('sh', '-ec', '. ./x.env; echo "$N,$A,$B,$C,$D,$E"'), `${Object.values(expanded).join()}\n`)
+  t.strictSame(JSON.parse(output('docker-compose', 'config', '--format', 'json').replaceAll('$$', '$')).services.a.environment, expanded)
+})
 
 test('dotenv reads the same values from an edited .env file', async (t) => {
   const { texts, values } = await editedFiles('env')

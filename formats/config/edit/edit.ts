@@ -1,14 +1,19 @@
 import { isUtf8 } from 'node:buffer'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { encodingOf } from '../parse/decode-text.ts'
 import type { Format } from '../parse/format.ts'
+import { LineError } from '../parse/line-error.ts'
 import { treeOf, type Members, type Tree } from '../parse/tree.ts'
+import { restoreSpelling, type Spelling } from './spelling.ts'
 import type { Splice } from './splice.ts'
 
-/** Each function gets a text in which all lines end with LF. */
+/** Each function gets a text in which all lines end with LF. See `isExpected` for the errors. */
 interface Editor {
   /** Returns splices that bring the text closer to the wanted members, and none if it has them. */
   edit: (text: string, wanted: Members) => Splice[]
   commentsOf: (text: string) => string[]
+  /** Only for formats in which the text of a scalar says more than its JSON value. */
+  spellingOf?: (text: string) => Spelling
 }
 
 /** Each library is loaded only for its format, to keep other commands fast. */
@@ -31,7 +36,7 @@ const passesMax = 100
  * @returns null if the file is invalid, or if its format or its layout cannot contain the values
  */
 export async function editFile (content: Buffer, format: Format, members: Map<string, Buffer>): Promise<Buffer | null> {
-  const { edit } = await editors[format]()
+  const { edit, spellingOf } = await editors[format]()
   const wanted: Members = new Map([...members].map(([name, json]) => [name, treeOrText(json.toString())]))
   const { text: original, encode } = decode(content)
   const lineEnd = /\r\n|\n/.exec(original)?.[0] ?? (original.includes('\r') ? '\r' : '\n')
@@ -41,14 +46,18 @@ export async function editFile (content: Buffer, format: Format, members: Map<st
     for (let pass = 0; pass < passesMax; pass++) {
       const splices = edit(withLineFeeds(text), wanted)
       if (splices.length === 0) {
+        if (spellingOf !== undefined) {
+          const [before, after] = [original, text].map(withLineFeeds).map(spellingOf)
+          text = spliced(text, restoreSpelling(before!, after!), lineEnd)
+        }
         // In YAML, the last line end can be a part of a new value.
         const ending = format === 'yaml' ? lineEnd + lastLine + lineEnd : lineEnd
         return encode(lastLine !== '' && text.endsWith(ending) ? text.slice(0, -lineEnd.length) : text)
       }
       text = spliced(text, splices, lineEnd)
     }
-  } catch {
-    // The parsers and the renderers have no common type of error.
+  } catch (error) {
+    if (!isExpected(error)) throw error
   }
   return null
 }
@@ -58,16 +67,24 @@ export async function commentsIn (content: Buffer, format: Format): Promise<stri
   const { commentsOf } = await editors[format]()
   try {
     return commentsOf(withLineFeeds(decode(content).text)).map((comment) => comment.trimEnd())
-  } catch {
+  } catch (error) {
+    if (!isExpected(error)) throw error
     return null
   }
+}
+
+/** Returns true for a value or a layout that an editor rejects, for invalid syntax, and for too many nested levels. */
+function isExpected (error: unknown): boolean {
+  return error instanceof ExplainedError || error instanceof LineError ||
+    (error instanceof RangeError && error.message.includes('call stack'))
 }
 
 /** An object that has a field twice stays JSON text. */
 function treeOrText (json: string): Tree {
   try {
     return treeOf(json)
-  } catch {
+  } catch (error) {
+    if (!isExpected(error)) throw error
     return json
   }
 }
@@ -86,7 +103,7 @@ function spliced (text: string, splices: Splice[], lineEnd: string): string {
   }
   for (const splice of splices.toSorted((a, b) => a.start - b.start || a.end - b.end)) {
     const start = offsetOf(splice.start)
-    if (start < at) throw new Error('two changes overlap')
+    if (start < at) throw new ExplainedError('two changes overlap')
     result += text.slice(at, start) + splice.text.replaceAll('\n', lineEnd)
     at = offsetOf(splice.end)
   }

@@ -1,11 +1,12 @@
 import { parse, tokenize, type ValueNode } from '@humanwhocodes/momoa'
 import { indentJson } from '../../../model/json/json-text.ts'
+import { LineError } from '../parse/line-error.ts'
 import { jsonOf, type Members } from '../parse/tree.ts'
 import { editInline, type Inline } from './brackets.ts'
 import type { Splice } from './splice.ts'
 
 export function edit (text: string, wanted: Members): Splice[] {
-  const root = inlineOf(text, parse(text, { mode: 'jsonc', allowTrailingCommas: true }).body)
+  const root = inlineOf(text, withLineError(() => parse(text, { mode: 'jsonc', allowTrailingCommas: true })).body)
   const isOneLine = root.items.length > 0 && !text.slice(root.start, root.end).includes('\n')
   const step = /^[ \t]+(?=")/m.exec(text)?.[0] ?? '  '
   return editInline(text, root, wanted, (value, { indent, name }) => {
@@ -16,8 +17,18 @@ export function edit (text: string, wanted: Members): Splice[] {
 }
 
 export function commentsOf (text: string): string[] {
-  return tokenize(text, { mode: 'jsonc' }).filter(({ type }) => type.endsWith('Comment'))
+  return withLineError(() => tokenize(text, { mode: 'jsonc' })).filter(({ type }) => type.endsWith('Comment'))
     .map(({ loc }) => text.slice(loc.start.offset, loc.end.offset))
+}
+
+/** The library does not export the class of its syntax errors. */
+function withLineError<Result> (read: () => Result): Result {
+  try {
+    return read()
+  } catch (error) {
+    const { message, offset } = error as Error & { offset?: number }
+    throw offset === undefined ? error : new LineError(message, offset)
+  }
 }
 
 function inlineOf (text: string, node: ValueNode): Inline {

@@ -1,3 +1,4 @@
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { jsonOf, type Members } from '../parse/tree.ts'
 import { insertion, lineStart, nextLine, removal, type Span, type Splice } from './splice.ts'
 
@@ -12,7 +13,7 @@ export interface Assignment extends Span {
  * Returns the splices for a file of assignments. Of several assignments to one name, the last one counts.
  *
  * @param render returns a new line, and the text that replaces the value of an assignment
- * @throws Error if a value is not a string
+ * @throws ExplainedError if a value is not a string
  */
 export function editLines (
   text: string, assignments: Assignment[], wanted: Members,
@@ -23,7 +24,7 @@ export function editLines (
   const effective = new Map(assignments.map((assignment) => [assignment.name, assignment]))
   for (const [name, tree] of wanted) {
     const [old, json] = [effective.get(name), jsonOf(tree)]
-    if (!json.startsWith('"')) throw new Error('the format has only strings')
+    if (!json.startsWith('"')) throw new ExplainedError('the format has only strings')
     if (old === undefined) splices.push(insertion(text.length, render.line(name, json)))
     else if (old.value !== JSON.parse(json)) splices.push({ ...old, text: render.value(old, json) })
   }

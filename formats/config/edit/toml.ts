@@ -1,9 +1,13 @@
-import { parseTOML, type AST } from 'toml-eslint-parser'
-import { parseToml } from '../parse/toml.ts'
+import type { AST } from 'toml-eslint-parser'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { groupBy } from '../../../lib/group-by.ts'
+import { LineError } from '../parse/line-error.ts'
+import { parseToml, syntaxOf, valueOf } from '../parse/toml.ts'
 import { jsonOf, type Members, type Tree } from '../parse/tree.ts'
 import { inline, nameOf, pairsOf, tableOf } from '../render/toml.ts'
 import { editInline, type Inline, type RenderInline } from './brackets.ts'
 import { matchItems, matchNames, nextStep } from './match-items.ts'
+import { listSpelling, mapSpelling, type Spelling } from './spelling.ts'
 import { indentAt, insertion, lineStart, nextLine, removal, swaps, withComments, type Span, type Splice } from './splice.ts'
 
 /** The lines of a header or a pair. */
@@ -27,7 +31,28 @@ export function edit (text: string, wanted: Members): Splice[] {
 }
 
 export function commentsOf (text: string): string[] {
-  return parseTOML(text, { tomlVersion: '1.1' }).comments.map(({ range }) => text.slice(...range))
+  return syntaxOf(text).comments.map(({ range }) => text.slice(...range))
+}
+
+export function spellingOf (text: string): Spelling {
+  function ofPart ({ pair, children }: Part): Spelling {
+    if (pair !== undefined) return ofNode(pair.value)
+    const fields = [...children].map(([name, child]): [string, Spelling] => [String(name), ofPart(child)])
+    return children.has(0) ? listSpelling(fields.map(([, item]) => item)) : mapSpelling(new Map(fields))
+  }
+  function ofNode (node: AST.TOMLContentNode): Spelling {
+    if (node.type === 'TOMLArray') return listSpelling(node.elements.map(ofNode))
+    if (node.type === 'TOMLInlineTable') return ofPairs(node.body, 0)
+    const [start, end] = node.range
+    return { value: valueOf(node), token: { start, end, text: text.slice(start, end) }, parts: [] }
+  }
+  /** @param depth the number of names that the dotted keys have in common */
+  function ofPairs (pairs: AST.TOMLKeyValue[], depth: number): Spelling {
+    if (pairs[0]?.key.keys.length === depth) return ofNode(pairs[0].value)
+    const groups = [...groupBy(pairs, (pair) => namesOf(pair)[depth]!)]
+    return mapSpelling(new Map(groups.map(([name, group]) => [name, ofPairs(group, depth + 1)])))
+  }
+  return ofPart(partsOf(text))
 }
 
 function partsOf (text: string): Part {
@@ -45,7 +70,7 @@ function partsOf (text: string): Part {
     }
     if (node.type === 'TOMLKeyValue') part.pair = node
   }
-  for (const node of parseTOML(text, { tomlVersion: '1.1' }).body[0].body) {
+  for (const node of syntaxOf(text).body[0].body) {
     const header = node.type === 'TOMLTable' ? node.resolvedKey : []
     if (node.type === 'TOMLTable') add(header, header.length, node)
     for (const pair of node.type === 'TOMLTable' ? node.body : [node]) add([...header, ...namesOf(pair)], header.length, pair)
@@ -154,7 +179,7 @@ function move (text: string, part: Part, order: number[]): Splice[] {
 /**
  * Turns the tables below a part into dotted keys, because no pair of a table can follow the header of its child.
  *
- * @throws Error for an array of tables, and if the tables are spread over the file
+ * @throws ExplainedError for an array of tables, and if the tables are spread over the file
  */
 function removeHeaders (text: string, { path, statements }: Part): Splice[] {
   const base = Math.min(statements[0]!.depth, path.length)
@@ -162,7 +187,7 @@ function removeHeaders (text: string, { path, statements }: Part): Splice[] {
   for (const { start, end, depth, node } of statements) {
     if (node.type !== 'TOMLTable' || depth <= base) continue
     const prefix = node.resolvedKey.slice(base)
-    if (prefix.some((name) => typeof name === 'number')) throw new Error('an array of tables cannot have dotted keys')
+    if (prefix.some((name) => typeof name === 'number')) throw new ExplainedError('an array of tables cannot have dotted keys')
     const [name, close] = [nameOf(prefix as string[]), text.indexOf(']', node.key.range[1]) + 1]
     const isEmpty = node.body.length === 0 && !statements.some(({ node: other }) => other.type === 'TOMLTable' &&
       other !== node && node.resolvedKey.every((name, at) => other.resolvedKey[at] === name))
@@ -192,5 +217,18 @@ const renderInline: RenderInline = (value, { name, replaced = '' }) => {
   const rendered = inline(value, [])
   if (name !== undefined) return `${nameOf([name])} = ${rendered}`
   const text = rendered.startsWith('"') ? JSON.parse(rendered) as string : null
-  return text !== null && replaced.startsWith("'") && !/['\p{Cc}]/u.test(text) ? `'${text}'` : rendered
+  if (text === null) return rendered
+  if (isDate(replaced) && isDate(text)) return text
+  return replaced.startsWith("'") && !/['\p{Cc}]/u.test(text) ? `'${text}'` : rendered
+}
+
+/** Returns true for a valid date or time of TOML 1.0. */
+function isDate (text: string): boolean {
+  if (!/^(\d{4}-\d\d-\d\d|(\d{4}-\d\d-\d\d[Tt ])?\d\d:\d\d:\d\d[\d.:Zz+-]*)$/.test(text)) return false
+  try {
+    return parseToml(`a = ${text}`).get('a') === JSON.stringify(text)
+  } catch (error) {
+    if (error instanceof LineError) return false
+    throw error
+  }
 }

@@ -1,6 +1,7 @@
 /* Renders new parts of a YAML file in the style of that file. */
-import { isScalar, type ParsedNode } from 'yaml'
+import { isScalar, parse, type ParsedNode } from 'yaml'
 import { jsonOf, type Members, type Tree } from '../parse/tree.ts'
+import { haveSameOldType } from '../parse/yaml-scalar.ts'
 import { escapeUnprintable, renderYaml } from '../render/yaml.ts'
 
 export interface Style {
@@ -26,7 +27,7 @@ export function blockOf (tree: Members | Tree[], { blockScalars, ...style }: Sty
   const quoted = quotedLike([...tree.values()][0] ?? [], replaced)
   if (quoted !== null) return `${tree instanceof Map ? 'k:' : '-'} ${quoted}\n`
   // A block scalar that ends with an empty line would also take the empty lines after it.
-  return renderYaml(json, { ...style, blockQuote: blockScalars && !json.includes('\\n\\n"') })
+  return renderYaml(json, { ...style, emptyInLine: true, blockQuote: blockScalars && !json.includes('\\n\\n"') })
 }
 
 /** Returns a value in one line. */
@@ -37,10 +38,15 @@ export function flowOf (tree: Tree, replaced?: ParsedNode | null): string {
   return quotedLike(tree, replaced) ?? (isPlain ? renderYaml(`[${tree}]`).slice(2, -1) : doubleQuoted(tree))
 }
 
-/** Returns null unless a string replaces a quoted string. */
+/** Returns null unless a string replaces a quoted string, or a text such as `on` that has a type in YAML 1.1. */
 function quotedLike (tree: Tree, replaced: ParsedNode | null | undefined): string | null {
-  if (typeof tree !== 'string' || !tree.startsWith('"') || !isScalar(replaced) || replaced.type?.startsWith('QUOTE') !== true) return null
+  if (typeof tree !== 'string' || !tree.startsWith('"') || !isScalar(replaced)) return null
   const [text, quoted] = [JSON.parse(tree) as string, doubleQuoted(tree)]
+  if (replaced.type?.startsWith('QUOTE') !== true) {
+    const isPlain = replaced.type === 'PLAIN' && replaced.tag === undefined && typeof replaced.value === 'string'
+    const keepsType = isPlain && /^\w[\w:. +-]*\w$/.test(text) && haveSameOldType(replaced.source, text)
+    return keepsType && !text.includes(': ') && parse(text) === text ? text : null
+  }
   const needsEscapes = /\\[^"\\]/.test(quoted.replaceAll('\\\\', ''))
   return replaced.type === 'QUOTE_SINGLE' && !needsEscapes ? `'${text.replaceAll("'", "''")}'` : quoted
 }

@@ -1,13 +1,16 @@
 import {
   isAlias, isMap, isScalar, isSeq, Lexer, parseDocument, type CST, type ParsedNode, type YAMLMap, type YAMLSeq,
 } from 'yaml'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import type { Members, Tree } from '../parse/tree.ts'
 import { textOf, yamlOptions } from '../parse/yaml-scalar.ts'
 import { editBrackets } from './brackets.ts'
 import { isSameTree, matchItems, matchNames, nextStep, type Matches, type Step } from './match-items.ts'
+import type { Spelling } from './spelling.ts'
 import {
   insertion, lineStart, nextLine, removal, skip, startsLine, swaps, withComments, type Span, type Splice,
 } from './splice.ts'
+import { readSpelling } from './yaml-spelling.ts'
 import { blockOf, flowOf, styleOf, type Style } from './yaml-style.ts'
 
 type Collection = YAMLMap.Parsed | YAMLSeq.Parsed
@@ -24,14 +27,23 @@ interface Entry extends Span {
 type Anchors = Map<string, Tree>
 
 export function edit (text: string, wanted: Members): Splice[] {
-  const options = { ...yamlOptions, merge: true, intAsBigInt: true, keepSourceTokens: true }
-  const { contents, errors } = parseDocument(text, options)
-  if (errors.length > 0) throw new Error('the file is invalid')
+  const contents = contentsOf(text)
   const editor = new Editor(text)
   if (contents === null) return [insertion(text.length, blockOf(wanted, styleOf(text)))]
-  if (!isMap(contents)) throw new Error('the file has no map')
+  if (!isMap(contents)) throw new ExplainedError('the file has no map')
   editor.editRoot(contents, wanted)
   return editor.moves.length > 0 ? editor.moves : editor.splices
+}
+
+export function spellingOf (text: string): Spelling {
+  return readSpelling(text, contentsOf(text))
+}
+
+function contentsOf (text: string): ParsedNode | null {
+  const options = { ...yamlOptions, merge: true, intAsBigInt: true, keepSourceTokens: true }
+  const { contents, errors } = parseDocument(text, options)
+  if (errors.length > 0) throw new ExplainedError('the file is invalid')
+  return contents
 }
 
 export function commentsOf (text: string): string[] {
@@ -188,7 +200,7 @@ class Editor {
     const text = this.#text
     const { node, tokens, key } = entry
     const indicator = tokens.find(({ type }) => type === 'map-value-ind' || type === 'seq-item-ind')
-    if (node === null || indicator === undefined) throw new Error('a key has no colon')
+    if (node === null || indicator === undefined) throw new ExplainedError('a key has no colon')
     const indent = this.#indentOf(entry)
     const end = nextLine(text, entry.end)
     // A comment with a deeper indentation would become a part of a block scalar.

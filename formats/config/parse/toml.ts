@@ -17,7 +17,8 @@ export function parseToml (text: string): Members {
   return root
 }
 
-function syntaxOf (text: string): AST.TOMLProgram {
+/** @throws LineError */
+export function syntaxOf (text: string): AST.TOMLProgram {
   try {
     return parseTOML(text, { tomlVersion: '1.1' })
   } catch (error) {
@@ -49,7 +50,7 @@ function addPairs (table: Members, pairs: AST.TOMLKeyValue[]): Members {
   return table
 }
 
-function valueOf (node: AST.TOMLContentNode): Tree {
+export function valueOf (node: AST.TOMLContentNode): Tree {
   if (node.type === 'TOMLArray') return node.elements.map(valueOf)
   if (node.type === 'TOMLInlineTable') return addPairs(new Map(), node.body)
   switch (node.kind) {

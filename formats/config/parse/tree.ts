@@ -1,3 +1,4 @@
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import { stringOr } from '../../../model/json/json-text.ts'
 
 /**
@@ -19,7 +20,7 @@ const treeTokens = stringOr(/[[\]{}]|[^[\]{},:]+/)
 /**
  * Parses valid JSON text without white space.
  *
- * @throws Error if an object has the same name twice
+ * @throws ExplainedError if an object has the same name twice
  */
 export function treeOf (json: string): Tree {
   const tokens = json.matchAll(treeTokens)
@@ -34,7 +35,7 @@ export function treeOf (json: string): Tree {
     const members: Members = new Map()
     for (let token = next(); token !== '}'; token = next()) {
       const name = JSON.parse(token) as string
-      if (members.has(name)) throw new Error(`an object has the field ${token} twice. Remove one of them.`)
+      if (members.has(name)) throw new ExplainedError(`an object has the field ${token} twice. Remove one of them.`)
       members.set(name, read(next()))
     }
     return members

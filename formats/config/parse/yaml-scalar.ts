@@ -34,6 +34,11 @@ const oldDate = /^\d{4}-\d\d-\d\d$|^\d{4}-\d\d?-\d\d?([Tt]|[ \t]+)\d\d?:\d\d:\d\
 const oldNumber =
   /^[-+]?(?:0b[01_]+|0x[\da-fA-F_]+|\d[\d_]*(?:\.[\d_]*(?:[eE][-+]\d+)?)?|[1-9][\d_]*(?::[0-5]?\d)+(?:\.[\d_]*)?)$/
 
+/** Returns true if two texts without quotes have the same type in YAML 1.1, other than a string. */
+export function haveSameOldType (a: string, b: string): boolean {
+  return [oldBoolean, oldDate, oldNumber].some((type) => type.test(a) && type.test(b))
+}
+
 /**
  * An invisible character in a place where YAML needs a space. As indentation, it moves nested keys to the top level.
  * After a colon or a hyphen, it turns a map or a list into a text.

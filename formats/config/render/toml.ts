@@ -1,9 +1,10 @@
+import { ExplainedError } from '../../../lib/explained-error.ts'
 import type { Members, Tree } from '../parse/tree.ts'
 
 /**
  * Returns a TOML 1.0 file. The fields of each value keep their order, so that an import finds no difference.
  *
- * @throws Error if TOML has no such value
+ * @throws ExplainedError if TOML has no such value
  */
 export function renderToml (members: Members): string {
   // The order of the keys has no meaning, so all objects can become tables.
@@ -43,5 +44,5 @@ function quote (text: string, path: string[]): string {
 }
 
 function refuse (path: string[], content: string): never {
-  throw new Error(`${JSON.stringify(path.join('.'))} contains ${content}, which is not possible in TOML. Use a .json or .yaml file.`)
+  throw new ExplainedError(`${JSON.stringify(path.join('.'))} contains ${content}, which is not possible in TOML. Use a .json or .yaml file.`)
 }

@@ -5,11 +5,16 @@ import { falseSpace, isNewNumber, NumberText, yamlOptions } from '../parse/yaml-
 /** The library does not escape these characters, but other readers reject them or read them as line ends. */
 const unprintable = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g
 
+interface Style extends ToStringOptions {
+  /** Writes `[]` and `{}` in the line of their key. Without `indentSeq`, a list in the next line would be invalid. */
+  emptyInLine?: boolean
+}
+
 /** Converts JSON text to YAML that readers of YAML 1.1 and 1.2 read as the same value. */
-export function renderYaml (json: string, style: ToStringOptions = {}): string {
+export function renderYaml (json: string, { emptyInLine = false, ...style }: Style = {}): string {
   const document = parseDocument(json, { ...yamlOptions, compat: 'yaml-1.1' })
   visit(document, {
-    Collection (_, node) { node.flow = false },
+    Collection (_, node) { node.flow = emptyInLine && node.items.length === 0 },
     Scalar (_, node) {
       const { value } = node
       if (value instanceof NumberText && isNewNumber(value.text)) node.tag = 'tag:yaml.org,2002:float'
