@@ -148,7 +148,10 @@ export async function mergedAbove (folder: string): Promise<string[]> {
 
 async function settingsIn (folder: string): Promise<TenantSettings> {
   // The user may not be allowed to list a folder above the tree.
-  const names = await readdir(folder).catch(() => [])
+  const names = await readdir(folder).catch((error: NodeJS.ErrnoException) => {
+    if (['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM'].includes(error.code ?? '')) return []
+    throw error
+  })
   const name = names.find((name) => !isTextFile(name) && stemOfFile(name) === tenantStem)
   if (name === undefined) return emptySettings()
   const { settings, faults } = await parseSettings(await SourceFile.read(join(folder, name), () => {}))

@@ -1,12 +1,14 @@
-import { existsSync } from 'node:fs'
 import { mkdir, rename, rm, rmdir, stat, writeFile } from 'node:fs/promises'
 import { dirname, extname, join, relative, resolve } from 'node:path'
 import { countText, shortList } from '../../lib/amounts.ts'
+import { nullIfMissing } from '../../lib/disk/directory.ts'
 import { copyAccess, newDraft } from '../../lib/disk/draft.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import { commentsIn, editFile } from '../../formats/config/edit/edit.ts'
+import { encodingOf } from '../../formats/config/parse/decode-text.ts'
 import { renderFile } from '../../formats/config/render/render.ts'
+import { stringOr } from '../../model/json/json-text.ts'
 import { parentOf } from '../../model/names.ts'
 import type { StreamCall } from '../api/call.ts'
 import { formatOf } from '../files/format.ts'
@@ -39,7 +41,7 @@ export async function writeFolder (
   send: StreamCall, folder: string, tree: Tree, format: 'json' | 'yaml'
 ): Promise<WrittenFolder> {
   const [top] = [...tree.keys()] as [string]
-  const isNew = !existsSync(folder)
+  const isNew = await stat(folder).catch(nullIfMissing) === null
   const above = await mergedAbove(folder)
   const existing = isNew ? new Map<string, OldTenant>() : await readOldFolder(folder, top, above)
   const unmanaged = new Unmanaged()
@@ -57,6 +59,10 @@ export async function writeFolder (
   // A new top-level tenant has no parent whose settings could apply.
   const layout = { namesTop, above: namesTop && !top.includes('/') ? [] : above }
   for await (const file of wantedFiles(folder, saved, existing, layout)) await update.add(file)
+  if (update.uneditable.length > 0) {
+    throw new ExplainedError('nothing was written, because a new file would lose the comments or the spelling of an existing one:\n' +
+      `${update.uneditable.map(escapeLine).join('\n')}\nEdit these files by hand, or remove them to get new ones. Then export again.`)
+  }
   if (update.faults.length > 0) {
     throw new ExplainedError('nothing was written, because the export would destroy work that Git does not have:\n' +
       `${update.faults.map(escapeLine).join('\n')}\nCommit these files, or move them out of the folder. Then export again.`)
@@ -73,6 +79,7 @@ class Update {
   readonly stale: string[] = []
   readonly warnings: string[] = []
   readonly faults: string[] = []
+  readonly uneditable: string[] = []
   readonly #send: StreamCall
   readonly #folder: string
   readonly #format: string
@@ -130,7 +137,7 @@ class Update {
     const lost = before!.length - after!.length
     if (lost > 0) this.warnings.push(`${path} has lost ${countText(lost, 'comment')} of removed or replaced values.`)
     // Without Git, an edit looks like an earlier export whose values have left the history.
-    if (!(this.#isTracked ??= isTracked(this.#folder))) return
+    if (!this.#isInGit(path)) return
     const [first, ...others] = await old.findUnsaved(this.#send, members)
     if (first !== undefined) this.faults.push(`${path}: ${first}${others.length > 0 ? `, and ${others.length} more` : ''}`)
   }
@@ -138,21 +145,28 @@ class Update {
   async #replace (old: OldFile, members: Members): Promise<void> {
     const extension = extname(old.path)
     const file = await render(old.path.slice(0, -extension.length), members, [extension, `.${this.#format}`])
+    const fact = `${old.path} cannot be edited, because ${await obstacleOf(old, members, file.path)}`
+    if (!await hasOnlyValues(old)) {
+      this.uneditable.push(`${fact}.`)
+      return
+    }
     this.writes.push({ ...file, old })
-    const reason = old.members === null
-      ? 'it is not a valid file of a collection'
-      : file.path === old.path ? 'its layout or its size does not allow the change' : 'its format cannot contain the values'
     if (await this.#isEarlierExport(old) || await old.isRecoverable(this.#send, members)) {
-      this.warnings.push(`${old.path} cannot be edited, because ${reason}. The new ${file.path} has none of its comments and formatting.`)
+      this.warnings.push(`${fact}. The export replaces it with a new ${file.path}.`)
     } else {
-      this.faults.push(`${old.path}: the whole file, which cannot be edited, because ${reason}`)
+      this.faults.push(`${fact}.`)
     }
   }
 
   /** A script that repeats an export outside of Git must not depend on the length of the history. */
   async #isEarlierExport ({ path, members, content }: OldFile): Promise<boolean> {
-    if (members === null || (this.#isTracked ??= isTracked(this.#folder))) return false
-    return await textOf(path, members).catch(() => null) === content.toString()
+    if (members === null || this.#isInGit(path)) return false
+    return await exactTextOf(path, members) === content.toString()
+  }
+
+  /** A subfolder can be a repository of its own. */
+  #isInGit (path: string): boolean {
+    return (this.#isTracked ??= isTracked(this.#folder)) || isTracked(dirname(path))
   }
 
   async write (): Promise<void> {
@@ -179,18 +193,45 @@ class Update {
   }
 }
 
+/** @param path the path that a new file would get */
+async function obstacleOf (old: OldFile, members: Members, path: string): Promise<string> {
+  if (old.members === null) return 'it is not a valid file of a collection'
+  const changed = [...members].filter(([name, json]) => old.members!.get(name)?.equals(json) !== true)
+  for (const member of path === old.path ? [] : changed) {
+    if (await exactTextOf(old.path, new Map([member])) !== null) continue
+    return `its format cannot contain the value of ${JSON.stringify(member[0])}`
+  }
+  return `its layout or its size does not allow the change${changed.length > 0 ? ` of ${shortList(changed.map(([name]) => name))}` : ''}`
+}
+
+/** Returns true if a file has no comments, and no text that its readers could tell from that of a new file. */
+async function hasOnlyValues ({ path, members, content }: OldFile): Promise<boolean> {
+  if (members === null) return false
+  const text = new TextDecoder(encodingOf(content)).decode(content)
+  if (formatOf(path) === 'json') {
+    for (const [token] of text.matchAll(stringOr(/\//))) if (token === '/') return false
+    return true
+  }
+  // Some formats are read in the order of their names.
+  const linesOf = (text: string): string => text.split(/\r?\n/).filter((line) => line !== '').sort().join('\n')
+  const rendered = await exactTextOf(path, members)
+  return rendered !== null && linesOf(rendered) === linesOf(text)
+}
+
 /** Uses the first extension whose format gives back the same data. JSON always does. */
 async function render (stem: string, members: Members, extensions: string[]): Promise<FolderFile> {
   for (const extension of extensions) {
-    const path = stem + extension
-    try {
-      const content = await textOf(path, members)
-      if (isSameMembers(await membersOf(Buffer.from(content), path), members)) return { path, content }
-    } catch {
-      // The format cannot contain the data, such as a null in TOML or a duplicate field in YAML.
-    }
+    const content = await exactTextOf(stem + extension, members)
+    if (content !== null) return { path: stem + extension, content }
   }
   return { path: `${stem}.json`, content: await textOf(`${stem}.json`, members) }
+}
+
+/** Returns null if the format cannot contain the data, such as a null in TOML or a duplicate field in YAML. */
+async function exactTextOf (path: string, members: Members): Promise<string | null> {
+  // The library for YAML throws plain errors, such as for too many nested levels.
+  const content = await textOf(path, members).catch(() => null)
+  return content !== null && isSameMembers(await membersOf(Buffer.from(content), path), members) ? content : null
 }
 
 async function textOf (path: string, members: Members): Promise<string> {

@@ -1,11 +1,12 @@
 import { execFileSync } from 'node:child_process'
-import { chmodSync, readFileSync, statSync } from 'node:fs'
+import { chmodSync, readFileSync, statSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { test, type Test } from 'tap'
 import { openStreamCall } from '../../cli/api/call.ts'
 import { planChanges } from '../../cli/tree/plan.ts'
 import { readFolder } from '../../cli/tree/read-folder.ts'
 import { sendPlan } from '../../cli/tree/send-plan.ts'
+import { intendedTenant } from '../../cli/tree/tenant-file.ts'
 import { readTree, Tree } from '../../cli/tree/tree.ts'
 import { writeFolder, type WrittenFolder } from '../../cli/tree/write-folder.ts'
 import { commandsOf } from '../app/command.ts'
@@ -89,14 +90,30 @@ test('writes nothing if an edit would replace a value that exists nowhere else',
   matches(t, contentOf(folder), { 'a.yaml': 'k: 3\n', 'b.yaml': '# New\nk: 3\n' })
 })
 
-test('rewrites a file that it cannot edit only if Git has it, and says so', async (t) => {
-  await store(t, 'four', { 'db.yaml': 'PORT: 1', 'web.yaml': 'a: 1' })
-  const files = { '_tenant.yaml': 'tenant: four', 'db.env': '# The port\nPORT=1\n', 'web.yaml': 'a: [' }
-  const folder = withFiles(tempDir(t), files)
-  await t.rejects(exportTo(folder, 'four'), { message: /db\.env: .*cannot contain the values\n.*web\.yaml: .*not a valid file/ })
+test('rewrites a file that it cannot edit only if it has nothing but values that Git has', async (t) => {
+  await store(t, 'four', { 'db.yaml': 'PORT: 1\nHOST: db' })
+  const files = { '_tenant.yaml': 'tenant: four', 'db.env': 'PORT=2\nHOST=db\n' }
+  const folder = inGit(withFiles(tempDir(t), files))
+  await t.rejects(exportTo(withFiles(folder, { 'db.env': 'PORT=3\n' }), 'four'), { message: /Git does not have:\n.*db\.env cannot be edited/ })
+  matches(t, await exportTo(withFiles(folder, files), 'four'), { removed: [join(folder, 'db.env')], warnings: [/with a new \S+db\.yaml/] })
+  t.strictSame(contentOf(folder), { '_tenant.yaml': 'tenant: four', 'db.yaml': 'HOST: db\nPORT: 1\n' })
+})
+
+test('writes nothing if a new file would lose comments or types, also if Git has the old one', async (t) => {
+  await store(t, 'typed', {
+    'db.yaml': 'PORT: 1', 'jobs.yaml': 'since: "2026-01-01"\nlimit: null', 'new.yaml': 'a: 1', 'web.yaml': 'debug: "on"',
+  })
+  const files = {
+    '_tenant.yaml': 'tenant: typed',
+    'db.env': '# The port\nPORT=1\n',
+    'jobs.toml': 'since = 2026-01-01\nlimit = 1\n',
+    'web.yaml': 'debug: on\nmode: 0755\n',
+  }
+  const folder = inGit(withFiles(tempDir(t), files))
+  await t.rejects(exportTo(folder, 'typed'), {
+    message: /^nothing was written.*\n.*db\.env .* of "PORT"\.\n.*jobs\.toml .* of "limit"\.\n.*web\.yaml .*not a valid file/,
+  })
   t.strictSame(contentOf(folder), files)
-  matches(t, await exportTo(inGit(folder), 'four'), { removed: [join(folder, 'db.env')], warnings: [/db\.yaml has none of its comments/, /web\.yaml cannot be edited/] })
-  t.strictSame(contentOf(folder), { '_tenant.yaml': 'tenant: four', 'db.yaml': 'PORT: 1\n', 'web.yaml': 'a: 1\n' })
 })
 
 test('replaces an earlier export outside of Git, also if the history lacks its values', async (t) => {
@@ -104,6 +121,14 @@ test('replaces an earlier export outside of Git, also if the history lacks its v
   const folder = withFiles(tempDir(t), { '_tenant.yaml': 'tenant: mirror', 'web.yaml': 'k: 1\n' })
   matches(t, await exportTo(folder, 'mirror'), { removed: [join(folder, 'web.yaml')], warnings: [/cannot be edited/] })
   t.match(contentOf(folder)['web.json'], /"a": 1,\s+"a": 2/)
+})
+
+test('does not take a folder that it cannot read for a new one', async (t) => {
+  await store(t, 'loop', { 'web.yaml': 'a: 1' })
+  const folder = join(tempDir(t), 'config')
+  symlinkSync('config', folder)
+  await t.rejects(exportTo(folder, 'loop'), { code: 'ELOOP' })
+  await t.rejects(intendedTenant(folder), { code: 'ELOOP' })
 })
 
 test('does not trust an edit that reads back differently', async (t) => {
