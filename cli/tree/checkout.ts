@@ -1,13 +1,11 @@
 /* Asks Git which commit a folder has. Works in a shallow clone. */
-import { spawnSync } from 'node:child_process'
 import { realpathSync } from 'node:fs'
 import { join, sep } from 'node:path'
 import { shortList } from '../../lib/amounts.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
-import { ExplainedError } from '../../lib/explained-error.ts'
 import { isCommitUrl } from '../../model/commit.ts'
 import { validateMessage } from '../../model/names.ts'
-import { environmentWith } from '../../app/config.ts'
+import { gitFailure, runGit } from './git.ts'
 import type { Folder } from './read-folder.ts'
 
 export interface Checkout {
@@ -34,7 +32,7 @@ export function readCheckout (path: string): Checkout {
   const parents = [...head!.matchAll(/^parent (\w+)$/gm)].map(([, parent]) => parent!)
   const seconds = Number(/^committer .* (\d+) \S+$/m.exec(head!)?.[1] ?? 0)
   const subject = [...message.split('\n')[0]!.replace(/[\s\p{Cc}]+/gu, ' ').trim()].slice(0, 250).join('')
-  const origin = git(path, 'config', '--get', 'remote.origin.url').stdout.trim()
+  const origin = output(path, 'config', '--default=', '--get', 'remote.origin.url').trim()
   const page = pageOf(origin)
   const url = page && `${page.href}/commit/${id}`
   return {
@@ -59,7 +57,10 @@ function pageOf (remote: string): URL | null {
 
 /** Returns false also if the clone lacks one of the commits. */
 export function isAncestor ({ path }: Checkout, earlier: string, later: string): boolean {
-  return git(path, 'merge-base', '--is-ancestor', earlier, later).status === 0
+  const result = runGit(path, 'merge-base', '--is-ancestor', earlier, later)
+  if (result.status === 0 || result.status === 1) return result.status === 0
+  if ([earlier, later].some((id) => runGit(path, 'cat-file', '-e', id).status !== 0)) return false
+  throw gitFailure('Git cannot compare two commits.', path, result)
 }
 
 /** Returns true if the clone has the whole history of its commit. */
@@ -81,22 +82,14 @@ export function uncommittedDoubt ({ path, ignored, sources }: Folder): string | 
   const isOutside = (file: string): boolean => !(file + sep).startsWith(top + sep)
   const targets = new Set(read.map((file) => realpathSync(file.path)).filter(isOutside))
   for (const target of targets) {
-    const { status, stdout } = git(path, '--literal-pathspecs', 'status', '--porcelain', '--ignored', '--', target)
-    if (status !== 0 || stdout !== '') files.push(target)
+    const { status, stdout } = runGit(path, '--literal-pathspecs', 'status', '--porcelain', '--ignored', '--', target)
+    if (status !== 0 || stdout.length > 0) files.push(target)
   }
   return files.length === 0 ? null : escapeLine(`the folder differs from its commit in ${shortList(files)}`)
 }
 
 function output (path: string, ...args: string[]): string {
-  const { status, stdout, stderr } = git(path, ...args)
-  if (status === 0) return stdout
-  throw new ExplainedError(`--git needs a folder in a Git repository with a commit. Nothing was written. For ${escapeLine(path)}, ` +
-    `Git says:\n${stderr.trim().split('\n').map(escapeLine).join('\n')}`)
-}
-
-function git (path: string, ...args: string[]): { status: number | null, stdout: string, stderr: string } {
-  const env = environmentWith([['GIT_OPTIONAL_LOCKS', '0'], ['GIT_NO_LAZY_FETCH', '1']])
-  const result = spawnSync('git', ['-C', path, '-c', 'core.fileMode=false', ...args], { env, encoding: 'utf8', maxBuffer: Infinity })
-  if (result.error === undefined) return result
-  throw new ExplainedError(`cannot start git (${(result.error as NodeJS.ErrnoException).code}), which --git needs. Nothing was written. Install Git.`)
+  const result = runGit(path, ...args)
+  if (result.status === 0) return result.stdout.toString()
+  throw gitFailure('--git needs a folder in a Git repository with a commit.', path, result)
 }
