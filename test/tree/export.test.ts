@@ -111,7 +111,12 @@ test('writes nothing if a new file would lose comments or types, also if Git has
   }
   const folder = inGit(withFiles(tempDir(t), files))
   await t.rejects(exportTo(folder, 'typed'), {
-    message: /^nothing was written.*\n.*db\.env .* of "PORT"\.\n.*jobs\.toml .* of "limit"\.\n.*web\.yaml .*not a valid file/,
+    message: new RegExp([
+      /^nothing was written.*/,
+      /.*db\.env .* of "PORT"\./,
+      /.*jobs\.toml .* of "limit"\./,
+      /.*web\.yaml .*not a valid file/,
+    ].map(({ source }) => source).join('\n')),
   })
   t.strictSame(contentOf(folder), files)
 })
