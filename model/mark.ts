@@ -13,7 +13,7 @@ export interface MarkName {
 export interface MarkChange extends MarkName {
   /** The write is rejected with MARK_CHANGED if the mark has another version. A missing mark has version 0. */
   ifVersion: number
-  /** Base64. Only the command line interprets it. */
+  /** Base64. The state machine does not interpret it. See `formats/mark`. */
   content: string
   /** Deletes the mark instead, whatever its version. Needs cluster version 5. */
   deletes?: true

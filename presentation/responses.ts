@@ -27,6 +27,7 @@ import type { undone } from '../plugins/api/history/undo.ts'
 import type { imported } from '../plugins/api/imports.ts'
 import type { list as keys } from '../plugins/api/keys/index.ts'
 import type { leasePage, revokedLease } from '../plugins/api/leases/index.ts'
+import type { leftOut } from '../plugins/api/left-out.ts'
 import type { locksReply } from '../plugins/api/locks.ts'
 import type { promoted } from '../plugins/api/promotions.ts'
 import type { proposalEffects } from '../plugins/api/proposals/effects.ts'
@@ -74,6 +75,8 @@ export type ChangePage<Value = unknown> = WithValues<Static<typeof changePage>, 
 export type Change<Value = unknown> = ChangePage<Value>['changes'][number]
 export type KeyHistory<Value> = WithValues<Static<typeof history>, Value>
 export type TenantRollouts = Static<typeof tenantRollouts>
+export type LeftOut = Static<typeof leftOut>
+export type LeftOutItem = LeftOut['items'][number]
 export type TenantHistory<Value> = WithValues<Static<typeof tenantHistory>, Value>
 
 export type WrittenKey = Static<typeof writtenKey>

@@ -13,6 +13,7 @@ import history from './history/index.ts'
 import imports from './imports.ts'
 import keys from './keys/index.ts'
 import leases from './leases/index.ts'
+import leftOut from './left-out.ts'
 import locks from './locks.ts'
 import metrics from './metrics.ts'
 import promotions from './promotions.ts'
@@ -49,6 +50,7 @@ const groups = [
   proposals,
   protection,
   marks,
+  leftOut,
   reach,
   receipts,
   downloads,

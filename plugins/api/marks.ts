@@ -18,7 +18,7 @@ const kind = Type.Enum([...markKinds], {
 const replacement = {
   ifVersion: Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description: 'The version that the mark must have.' }),
   parts: Type.Array(Type.String({ maxLength: markPartBytes, pattern: '^[A-Za-z0-9+/=]*$', examples: ['H4sI'] }), {
-    maxItems: markLimits.contentBytes / markPartBytes, description: 'The content in Base64. The node joins the parts, and does not interpret them.',
+    maxItems: markLimits.contentBytes / markPartBytes, description: 'The content in Base64. The node joins the parts, and accepts any content. `GET /tenants/{tenant}/left-out` compares a mark of the kind `git` with the data.',
   }),
 }
 

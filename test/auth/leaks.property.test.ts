@@ -5,6 +5,8 @@
 import assert from 'node:assert/strict'
 import { Agent, request as httpRequest } from 'node:http'
 import { test, type Test } from 'tap'
+import { keyOf, type ItemName } from '../../formats/mark/item.ts'
+import { emptyState, encodeState, type MarkEntry } from '../../formats/mark/state.ts'
 import { startNode } from '../support/node.ts'
 import { routesOf, type DescribedRoute } from '../support/openapi.ts'
 import { Random } from '../support/random.ts'
@@ -124,6 +126,7 @@ class Run {
     // A report shows its words to all readers of the tenant, so they must not be secrets.
     if (route.operation.operationId === 'reportConsumer') values.name = user
     if (route.path === '/verdicts') Object.assign(values, await this.#judgedWrite(values))
+    const marks = route.operation.operationId === 'listLeftOut' ? await this.#markEverything() : []
     const request = randomRequest(this.#random, route, values)
     const known = decodeURIComponent(JSON.stringify(request)) + (this.#receipts.get(user)?.text ?? '')
     const allowed = [this.#knowledge.secretsOf(users[user]), new Set(secretsIn(known))]
@@ -160,7 +163,32 @@ class Run {
     assert.ok(response.status < 500, context)
     assert.deepEqual(secretsIn(text).filter((secret) => !allowed.some((set) => set.has(secret))), [], `leak to ${context}`)
     if (route.method === 'GET') await this.#assertComplete(user, route, request, response, context)
+    for (const url of marks) await this.#send('admin', { method: 'DELETE', url })
     return response
+  }
+
+  /** Stores marks from which each item differs. Returns their URLs. */
+  async #markEverything (): Promise<string[]> {
+    const tenants = [...this.#knowledge.tenants.values()]
+    const urls: string[] = []
+    for (const top of tenants.filter(({ path }) => path.length === 1)) {
+      const own = tenants.filter(({ path }) => path[0] === top.path[0])
+      const items = own.flatMap(({ name: tenant, collections }): ItemName[] => [
+        { tenant },
+        ...[...collections].flatMap(([collection, keys]) => [
+          { tenant, collection },
+          { tenant, collection, pattern: '*' },
+          ...[...keys.keys()].map((key) => ({ tenant, collection, key })),
+        ]),
+      ])
+      const entries = new Map<string, MarkEntry>(items.map((item) => [keyOf(item), ['other']]))
+      const url = `/tenants/${encodeURIComponent(top.name)}/marks/git`
+      await this.#send('admin', { method: 'DELETE', url })
+      const body = { ifVersion: 0, parts: [encodeState({ ...emptyState(), entries })] }
+      assert.equal((await this.#send('admin', { method: 'PUT', url, body })).status, 200)
+      urls.push(url)
+    }
+    return urls
   }
 
   /** Returns the id of a proposal or rollout that fits a route. The user may be unable to read its tenants. */
@@ -372,6 +400,6 @@ test('no route reveals hidden data after random renames, deletions and reverts',
 /** Routes that read the past get the most calls. Few random patches and imports are valid, so they get more, too. */
 function callsOf ({ operation: { operationId, parameters, requestBody } }: DescribedRoute): number {
   if (operationId === 'patchKey' || operationId === 'promoteValues' || operationId === 'createToken') return 4
-  if (operationId === 'importChanges') return 8
+  if (operationId === 'importChanges' || operationId === 'listLeftOut') return 8
   return /"(revision|before|since)"/.test(JSON.stringify([parameters, requestBody])) ? 8 : 1
 }

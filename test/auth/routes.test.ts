@@ -190,6 +190,7 @@ const table: Record<string, Case[]> = {
   'DELETE /tenants/:tenant/freeze': [{ allowed: writesAcme, url: `${acme}/freeze` }],
 
   'GET /tenants/:tenant/marks/:kind': [{ allowed: readsAcme, url: `${acme}/marks/git` }],
+  'GET /tenants/:tenant/left-out': [{ allowed: readsAcme, url: `${acme}/left-out` }],
   'DELETE /tenants/:tenant/marks/:kind': [{ allowed: writesAcme, url: `${acme}/marks/git` }],
   'PUT /tenants/:tenant/marks/:kind': [{ allowed: writesAcme, url: `${acme}/marks/git`, body: { ifVersion: 99, parts: [] } }],
 

@@ -82,6 +82,7 @@ export const greedyCases: Record<string, GreedyCase> = {
   'PUT /tenants/:tenant/marks/:kind': each((at) => ({ path: `${tenant}%2Fm${at}/marks/git`, body: { ifVersion: 0, parts: Array(8).fill('A'.repeat(60_000)) } })),
   'DELETE /tenants/:tenant/marks/:kind': each((at) => ({ path: `${tenant}%2Fm${at}/marks/folder` })),
   'GET /tenants/:tenant/marks/:kind': get(`${tenant}%2Fm0/marks/git`),
+  'GET /tenants/:tenant/left-out': get(`${tenant}/left-out`),
   'GET /protections': get('/protections'),
   'DELETE /tenants/:tenant/freeze': get(`${tenant}/freeze`),
   'GET /rollouts': get('/rollouts?all=true'),

@@ -1,0 +1,95 @@
+import type { FastifyInstance } from 'fastify'
+import fp from 'fastify-plugin'
+import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
+import { Type } from '../../lib/schema-type.ts'
+import {
+  leftOutLimits, leftOutReasons, LeftOutSearch, type LeftOut,
+} from '../../storage/read/left-out/left-out-search.ts'
+import { FairSemaphore } from '../fairness/fair-semaphore.ts'
+import { consistency, problems, tenantParams, withHeaders } from '../http/route-schemas.ts'
+import { confirmInherit, inheritHeader, inheritQuery } from './inherit.ts'
+
+const querystring = Type.Object({
+  inherit: Type.Optional({
+    ...inheritQuery.inherit,
+    description: 'Adds the keys of ancestors that reach the tenant, and the sharing of their collections. They need no role on the ancestor.',
+  }),
+  descendants: Type.Optional(Type.Boolean({
+    description: 'If `false`, omits the items of child tenants.', examples: [true],
+  })),
+  consistency,
+}, { additionalProperties: false })
+
+const item = Type.Object({
+  tenant: Type.String({ description: 'Name of the tenant.' }),
+  collection: Type.Optional(Type.String({ description: 'Absent if the item is the tenant itself.' })),
+  key: Type.Optional(Type.String({ description: 'Set for a key.' })),
+  pattern: Type.Optional(Type.String({ description: 'Set for a schema.' })),
+  shared: Type.Optional(Type.Boolean({ description: 'Is `true` for the sharing of the collection, whether it starts or ends.' })),
+  commit: Type.Optional(Type.String({ description: 'The start of the id of the commit. Absent if no job had to write the item.' })),
+  reason: Type.Enum([...leftOutReasons], {
+    description: '`taken-back`: an abort or an undo has restored the earlier content. `replaced`: the item was changed outside Git. ' +
+      'The other values say why `apply --partial` could not write the change: a freeze, a change on both sides, a temporary value, a refused write, or a running rollout.',
+  }),
+})
+
+export const leftOut = Type.Object({
+  items: Type.Array(item, {
+    description: `At most ${leftOutLimits.items} items. A longer list first loses those with the reason \`replaced\`.`,
+  }),
+  rollingCount: Type.Integer({
+    minimum: 0, description: 'Number of differing items that are omitted, because a running or paused rollout changes them.',
+  }),
+  gaps: Type.Array(Type.String(), {
+    description: 'One sentence for each reason why items can be missing. An empty `items` means agreement only if this list is empty too.',
+  }),
+}, {
+  examples: [{
+    items: [{ tenant: 'acme', collection: 'settings', key: 'timeoutMs', commit: '9fceb02d0ae5', reason: 'taken-back' }],
+    rollingCount: 0,
+    gaps: [],
+  }],
+})
+
+/** The route that shows where the cluster differs from the last commit of `apply --git`. */
+async function leftOutRoute (instance: FastifyInstance): Promise<void> {
+  const app = instance.withTypeProvider<TypeBoxTypeProvider>()
+  const { database, config } = app
+  // A parsed mark can need 20 times the size of its text, so each caller has one at a time.
+  const searches = new FairSemaphore({
+    turns: 1, resource: 'comparisons with Git at a time', waitSeconds: config.requestTimeoutSeconds,
+  })
+
+  app.get('/tenants/:tenant/left-out', {
+    config: { role: 'read', tenant: 'path' },
+    schema: {
+      operationId: 'listLeftOut',
+      summary: 'List the changes from Git that are not in effect',
+      description: 'Compares the current data of the tenant and its child tenants with the marks of `changewell apply --git`, also with those of its ancestors. Lists each tenant, collection, key, schema and sharing that differs. Items that no mark names are not listed.',
+      tags: ['changes'],
+      params: tenantParams(),
+      querystring,
+      response: { 200: withHeaders(leftOut, inheritHeader), ...problems },
+    },
+  }, async (request, reply) => {
+    const { descendants = true } = request.query
+    const inherit = confirmInherit(request.query, reply)
+    if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
+
+    async function search (): Promise<LeftOut> {
+      app.access.recheck(request)
+      const tenant = database.catalog.existingTenant(request.params.tenant)
+      const { id, name } = tenant
+      const found = await new LeftOutSearch(database, { tenant, descendants, inherit }).run()
+      // The search compares by name, and another tenant can have got the name meanwhile.
+      if (database.catalog.tenantByName(name)?.id === id) return found
+      return { items: [], rollingCount: 0, gaps: ['The tenant was renamed or deleted during the request.'] }
+    }
+
+    return await searches.run(request.owner, () => app.responses.inTurn(request, search))
+  })
+}
+
+export default fp(leftOutRoute, {
+  name: 'api/left-out', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness'],
+})
