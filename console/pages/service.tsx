@@ -9,6 +9,7 @@ import { link } from '../parts/route.ts'
 import { Keys, viewOf, type View } from './compare/keys.tsx'
 import { useComparison } from './compare/use-comparison.ts'
 import { InstanceAlarm, Instances, useInstances } from './service/instances.tsx'
+import { LeftOutNotice } from './service/left-out.tsx'
 import { RecentChanges } from './service/recent-changes.tsx'
 import { Rollouts } from './service/rollouts.tsx'
 
@@ -50,6 +51,7 @@ function Sections ({ whole, view }: { whole: Service, view: View }) {
       <h1>{name} {id !== name && <span class='muted'>{id}</span>}</h1>
       <FreezeNotice freezes={freezes} />
       <InstanceAlarm {...instances} />
+      <LeftOutNotice roots={rootsOf(service)} />
       {whole.environments.length > environmentsMax && (
         <Notice kind='warning'>This page shows {environmentsMax} of {whole.environments.length} environments. The others are under Data.</Notice>
       )}
