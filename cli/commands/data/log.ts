@@ -22,6 +22,7 @@ import { tenantPath } from '../../api/paths.ts'
 import { createsSubtree, describePastChange, describePromotion, parseWithChanges } from '../../writes/listed-changes.ts'
 import { HistoryGuards } from './history-guards.ts'
 import { HistoryHints } from './history-hints.ts'
+import { describeLeftOut } from './history-left-out.ts'
 import { readRollouts } from './history-rollouts.ts'
 import { lacksParameter, oldNodeTexts } from '../../api/old-node.ts'
 
@@ -55,6 +56,7 @@ export async function printLog (name: string, options: Options): Promise<void> {
     const rollouts = since && await readRollouts(send, subtree, boundOf(since), own)
     const writes = writesOf(readPage, first)
     let count = 0
+    if (stdout.isTTY && !json) stdout.write(await describeLeftOut(send, subtree, own))
     if (json) stdout.write(`{${rollouts === undefined ? '' : `"rollouts":${JSON.stringify(rollouts)},`}"writes":[`)
     else stdout.write(rollouts?.map((rollout) => `${describeReachedRollout(rollout, subtree.tenant)}\n`).join('') ?? '')
     for await (const text of json ? jsonTexts(writes) : texts(send, writes, subtree, options)) {
