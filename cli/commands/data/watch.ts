@@ -49,7 +49,7 @@ export default function watch (command: Command): void {
     .addArgument(placeArgument())
     .option('--writes', 'Instead of each change, deliver one message for each write, and for each event of a proposal or rollout')
     .addOption(new Option('--brief', 'Like --writes, for a chat: only the start, the end and the trouble of a rollout, ' +
-      'and also freezes and failing programs').implies({ writes: true }))
+      'and also freezes, failing programs and changes from Git that are left out').implies({ writes: true }))
     .option('--console-url <url>', 'With --writes, the address of the console for links (default: the first URL of --url)', parseConsoleUrl)
     .option('--exec <script>', 'Run this shell command for each change, with the change as JSON on standard input. ' +
       'If the command fails, it is repeated until it succeeds.')

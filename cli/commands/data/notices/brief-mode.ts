@@ -3,6 +3,7 @@ import type { EventReader, ProposalEvent, SeenProposal } from './event-reader.ts
 import { FailureWatch, type KnownFailure } from './failure-watch.ts'
 import { FreezeWatch, type KnownFreeze } from './freeze-watch.ts'
 import { HiddenRolloutWatch, type KnownRollouts } from './hidden-rollout-watch.ts'
+import { LeftOutWatch, type KnownLeftOut } from './left-out-watch.ts'
 import type { Notice } from './notice.ts'
 import { RolloutWatch, type PendingEvent } from './rollout-watch.ts'
 import type { Watched } from './watched.ts'
@@ -13,6 +14,7 @@ export interface BriefMemory {
   freezes: KnownFreeze[]
   failures: KnownFailure[]
   hidden: KnownRollouts
+  leftOut: KnownLeftOut | null
 }
 
 const pollMs = 3000
@@ -24,6 +26,7 @@ export class BriefMode {
   readonly #freezes: FreezeWatch
   readonly #failures: FailureWatch
   readonly #hidden: HiddenRolloutWatch
+  readonly #leftOut: LeftOutWatch
   #polledAt = -Infinity
 
   constructor (watched: Watched, events: EventReader, memory: Partial<BriefMemory> = {}) {
@@ -32,6 +35,7 @@ export class BriefMode {
     this.#freezes = new FreezeWatch(watched, memory.freezes)
     this.#failures = new FailureWatch(watched, (write) => this.#rollouts.answersFor(write), memory.failures)
     this.#hidden = new HiddenRolloutWatch(watched, memory.hidden)
+    this.#leftOut = new LeftOutWatch(watched, memory.leftOut)
   }
 
   /** Includes the last returned notice. */
@@ -41,10 +45,12 @@ export class BriefMode {
       freezes: this.#freezes.known,
       failures: this.#failures.known,
       hidden: this.#hidden.known,
+      leftOut: this.#leftOut.known,
     }
   }
 
   async ofEvent (event: ProposalEvent, proposal: SeenProposal): Promise<Notice | null> {
+    this.#leftOut.pollSoon()
     const notice = this.#rollouts.add(event, proposal)
     // The effective values do not show other changes, such as those of schemas.
     const listsKeys = notice?.isBrief === false && proposal.changes.every(({ key }) => key !== undefined)
@@ -52,6 +58,7 @@ export class BriefMode {
   }
 
   async ofWrite (notice: Notice): Promise<Notice | null> {
+    this.#leftOut.pollSoon()
     return await this.#rollouts.covers(notice.fields) ? null : notice
   }
 
@@ -59,7 +66,11 @@ export class BriefMode {
     if (performance.now() - this.#polledAt < pollMs) return
     yield * this.#rollouts.poll(Date.now())
     yield * this.#freezes.poll()
-    yield * this.#hidden.poll(Date.now(), this.#freezes.known.length > 0)
+    for await (const notice of this.#hidden.poll(Date.now(), this.#freezes.known.length > 0)) {
+      this.#leftOut.pollSoon()
+      yield notice
+    }
+    yield * this.#leftOut.poll(Date.now())
     yield * this.#failures.poll(performance.now())
     this.#polledAt = performance.now()
   }

@@ -8,7 +8,7 @@ import { startOf } from '../../../terminal/value-differences.ts'
 import { changeLine, type LineChange } from '../../../writes/change-line.ts'
 
 export interface Notice {
-  /** `write`, `missed`, `failing`, `frozen`, `unfrozen`, or the type of an event. */
+  /** `write`, `missed`, `failing`, `frozen`, `unfrozen`, `left-out`, `agreed`, or the type of an event. */
   type: string
   /** Stays the same if the notice is delivered again. */
   id: string
