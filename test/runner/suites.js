@@ -43,7 +43,7 @@ const ecosystem = {
   'test/sealed': ['recipes', 'terminal'],
   'test/tls': ['curl-and-openssl'],
   'test/transfer': ['incomplete-sources', 'other-readers', 'small-heap'],
-  'test/tree': ['git', 'helm', 'hooks', 'other-readers'],
+  'test/tree': ['git', 'helm', 'hooks', 'left-out-jobs', 'other-readers'],
   'test/uploads': ['clients'],
 }
 
