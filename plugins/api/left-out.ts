@@ -64,7 +64,7 @@ async function leftOutRoute (instance: FastifyInstance): Promise<void> {
     config: { role: 'read', tenant: 'path' },
     schema: {
       operationId: 'listLeftOut',
-      summary: 'List the changes from Git that are not in effect',
+      summary: 'List changes that are left out',
       description: 'Compares the current data of the tenant and its child tenants with the marks of `changewell apply --git`, also with those of its ancestors. Lists each tenant, collection, key, schema and sharing that differs. Items that no mark names are not listed.',
       tags: ['changes'],
       params: tenantParams(),
