@@ -216,12 +216,18 @@ export const clientSettings = {
   callKey: file('Private key of the client certificate (PEM)'),
   token: text({ default: '', description: 'Bearer token' }),
   tokenFile: file('File with a bearer token. Commands read it again when it changes.'),
+  tokenCommand: text({
+    default: '',
+    allowsWhiteSpace: true,
+    description: 'Shell command that prints a bearer token, or JSON with `access_token` or `value`. Commands run it again before a JWT expires.',
+  }),
   user: text({ default: '', allowsWhiteSpace: true, description: 'User name and password, separated by a colon. Alternative to a token.' }),
   cache: file('Folder for the copies on disk of `run`, `sync` and the client libraries. Defaults to `~/.cache/changewell`.'),
   lock: text({ default: '', description: 'Path of the key of a lock in the API, for `--if-lock`. `changewell lock` sets it for its program.' }),
   fencingToken: text({ default: '', description: 'Revision of the key of a lock, for `--if-lock`. `changewell lock` sets it for its program.' }),
 } as Record<
-  'url' | 'callCa' | 'callCert' | 'callKey' | 'token' | 'tokenFile' | 'user' | 'cache' | 'lock' | 'fencingToken', Setting
+  'url' | 'callCa' | 'callCert' | 'callKey' | 'token' | 'tokenFile' | 'tokenCommand' | 'user' | 'cache' | 'lock' | 'fencingToken',
+  Setting
 >
 
 /** The settings of a node, with defaults applied. */
@@ -233,6 +239,7 @@ export interface CallSettings {
   url: string
   token: string
   tokenFile: string
+  tokenCommand: string
   /** Name and password, separated by a colon. */
   user: string
   /** Paths of PEM files. */
@@ -244,9 +251,11 @@ export interface CallSettings {
 /** @throws {SettingsError} */
 export function loadCallSettings (environment: Environment = process.env): CallSettings {
   checkVariables(clientSettings, environment, settings)
-  const { url = '', token = '', tokenFile = '', user = '', callCa: ca = '', callCert: cert = '', callKey: key = '' } =
-    textsOf(clientSettings, environment)
-  return { url, token, tokenFile, user, ca, cert, key }
+  const {
+    url = '', token = '', tokenFile = '', tokenCommand = '', user = '',
+    callCa: ca = '', callCert: cert = '', callKey: key = '',
+  } = textsOf(clientSettings, environment)
+  return { url, token, tokenFile, tokenCommand, user, ca, cert, key }
 }
 
 /** Returns the lock under which this process runs. The texts are empty if they are not set. */
@@ -281,7 +290,7 @@ export function environmentWith (variables: Iterable<readonly [string, string]>)
 
 /** Removes the credentials of commands from the environment of this process, so that no child process inherits them. */
 export function removeCredentials (): void {
-  for (const name of ['TOKEN', 'TOKEN_FILE', 'USER', 'CALL_CERT', 'CALL_KEY']) delete process.env[`CHANGEWELL_${name}`]
+  for (const name of ['TOKEN', 'TOKEN_FILE', 'TOKEN_COMMAND', 'USER', 'CALL_CERT', 'CALL_KEY']) delete process.env[`CHANGEWELL_${name}`]
   const urls = process.env.CHANGEWELL_URL
   if (urls !== undefined) process.env.CHANGEWELL_URL = urls.replaceAll(/\/\/[^/]*@/g, '//')
 }

@@ -159,7 +159,7 @@ export async function openStreamCall (urls: string, options: CallOptions = {}): 
 }
 
 /**
- * Returns a function for the current token, if the token can change: it comes from a file or from `changewell login`.
+ * Returns a function for the current token, if the token can change: it comes from a file, a command or a login.
  * The function fits the option `token` of the client library.
  */
 export async function changingToken (urls: string): Promise<(() => Promise<string>) | undefined> {

@@ -7,10 +7,11 @@ import { SettingsError } from '../../app/read-settings.ts'
 import type { CallTarget } from '../failures/call-failure.ts'
 import { defaultProfile, readProfile, type PartialSettings, type Profile } from './profile.ts'
 import { Session, type AnonymousPost } from './session.ts'
+import { TokenCommand } from './token-command.ts'
 import { decodePem } from '../../formats/config/parse/decode-pem.ts'
 
 /** A source replaces all settings of a group. For example, `--token` also replaces CHANGEWELL_USER. */
-const groups = [['url'], ['token', 'tokenFile', 'user'], ['ca'], ['cert', 'key']] as const
+const groups = [['url'], ['token', 'tokenFile', 'tokenCommand', 'user'], ['ca'], ['cert', 'key']] as const
 
 /** Flags and environment variables of this process, in order of precedence. */
 let given: readonly PartialSettings[] = []
@@ -20,6 +21,9 @@ let profile: Profile | null = null
 
 /** Set if the token of the profile expires. */
 let session: Session | null = null
+
+/** All requests of this process share the token of `--token-command`. */
+let command: TokenCommand | null = null
 
 /**
  * Selects the settings for all requests of this process. Flags replace environment variables, and these replace the
@@ -35,7 +39,8 @@ export async function connect ({ profile: name, ...flags }: PartialSettings & { 
     throw new ExplainedError(`the profile ${name} does not exist. To create it, run: changewell login --profile ${name}`, 2)
   }
   session = profile?.expiresAt === undefined ? null : new Session(name ?? defaultProfile, profile)
-  const { url } = merge(given)
+  const { url, tokenCommand } = merge(given)
+  command = tokenCommand === '' ? null : new TokenCommand(tokenCommand)
   if (url === '') return profile?.url ?? defaultUrl
   if (profile !== null && !url.split(',').some(isStored)) {
     if (name !== undefined) throw new ExplainedError(`the profile ${name} is only for ${profile.url}. Remove --url or --profile.`, 2)
@@ -49,13 +54,14 @@ export function connectWith (settings: PartialSettings): void {
   given = [settings]
   profile = null
   session = null
+  command = null
 }
 
 /** A URL with its credentials. */
 export interface Endpoint extends CallTarget {
   /** The header for a password or a fixed token. */
   authorization: string | undefined
-  /** Returns the current token. Set for a token file, and for a token of the profile that expires. */
+  /** Returns the current token. Set for a token file, a token command, and for a token of the profile that expires. */
   token?: (post: AnonymousPost) => Promise<string>
   certificates: Certificates
 }
@@ -72,6 +78,9 @@ export async function endpointOf (url: string, isAnonymous: boolean): Promise<En
   const faults: string[] = []
   if (token !== '' && user !== '') faults.push('--token (CHANGEWELL_TOKEN) and --user (CHANGEWELL_USER): set only one of them.')
   if (tokenFile !== '' && token + user !== '') faults.push('--token-file (CHANGEWELL_TOKEN_FILE): cannot be combined with a token or a user.')
+  if (command !== null && token + tokenFile + user !== '') {
+    faults.push('--token-command (CHANGEWELL_TOKEN_COMMAND): cannot be combined with a token, a token file or a user.')
+  }
   if (user !== '' && !user.includes(':')) faults.push('--user (CHANGEWELL_USER): expected name:password.')
   if ((cert === '') !== (key === '')) faults.push('--cert (CHANGEWELL_CALL_CERT) and --key (CHANGEWELL_CALL_KEY): set both or neither.')
   if (faults.length > 0) throw new SettingsError(faults)
@@ -79,7 +88,9 @@ export async function endpointOf (url: string, isAnonymous: boolean): Promise<En
   // If the CA file contains no certificates, Node.js reports no error, but trusts no server.
   if (certificates.ca?.includes('-----BEGIN') === false) throw new ExplainedError(`${ca} contains no PEM certificate. Correct --ca.`)
   const endpoint = { url, cert, key, certificates, authorization: undefined }
-  if (isAnonymous || token + tokenFile + user === '') return endpoint
+  if (isAnonymous) return endpoint
+  if (command !== null) return { ...endpoint, token: command.token.bind(command) }
+  if (token + tokenFile + user === '') return endpoint
   if (tokenFile !== '') return { ...endpoint, token: readerOf(tokenFile) }
   if (session !== null && merge(given).token + user === '') return { ...endpoint, token: session.token.bind(session) }
   return { ...endpoint, authorization: token === '' ? `Basic ${Buffer.from(user).toString('base64')}` : `Bearer ${token}` }
@@ -99,7 +110,7 @@ async function readPem (flag: string, path: string): Promise<Buffer | undefined>
 }
 
 function merge (sources: readonly PartialSettings[]): CallSettings {
-  const merged: CallSettings = { url: '', token: '', tokenFile: '', user: '', ca: '', cert: '', key: '' }
+  const merged: CallSettings = { url: '', token: '', tokenFile: '', tokenCommand: '', user: '', ca: '', cert: '', key: '' }
   for (const group of groups) {
     const source = sources.find((settings) => group.some((name) => (settings[name] ?? '') !== ''))
     for (const name of group) merged[name] = source?.[name] ?? ''

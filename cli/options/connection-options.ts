@@ -8,6 +8,7 @@ const connectionFlags = {
   url: '--url <url>',
   token: '--token <token>',
   tokenFile: '--token-file <file>',
+  tokenCommand: '--token-command <command>',
   user: '--user <name:password>',
   callCa: '--ca <file>',
   callCert: '--cert <file>',

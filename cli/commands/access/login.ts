@@ -75,7 +75,7 @@ async function run (givenUrl: string | undefined, { profile: name, ca, cert, key
   const profile = { ...connection, ...user === undefined ? credentials : await exchange(url, user, identity) }
   await withProfileLock(name, () => saveProfile(name, profile))
   stdout.write(`logged in to ${url} as ${identity ?? 'anonymous'}\n`)
-  const variables = (['url', 'token', 'tokenFile', 'user'] as const).filter((setting) => environment[setting] !== '').map(variableName)
+  const variables = (['url', 'token', 'tokenFile', 'tokenCommand', 'user'] as const).filter((setting) => environment[setting] !== '').map(variableName)
   if (variables.length > 0) {
     stderr.write(`changewell: ${variables.join(' and ')} in your environment replaces this profile. Unset it, or add --profile ${name} to each command.\n`)
   }

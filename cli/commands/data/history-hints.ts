@@ -173,7 +173,7 @@ export function commandLine ([name, ...rest]: string[], options: string[], names
  * secret, which must not be printed.
  */
 export function repeatedFlags (options: Record<string, unknown>): string[] | null {
-  if ((options.token ?? options.user) !== undefined || String(options.url).includes('@')) return null
+  if ((options.token ?? options.tokenCommand ?? options.user) !== undefined || String(options.url).includes('@')) return null
   const flags = { url: '--url', profile: '--profile', tokenFile: '--token-file', ca: '--ca', cert: '--cert', key: '--key' }
   return Object.entries(flags).flatMap(([name, flag]) => (
     options[name] === undefined ? [] : [flag, String(options[name])]))
