@@ -212,7 +212,7 @@ export const clientSettings = {
       `Defaults to the URL of the profile, or to ${defaultUrl}.`,
   }),
   callCa: file('CA bundle for verifying the node (PEM). Defaults to the CAs that Node.js trusts.'),
-  callCert: file('Client certificate (PEM)'),
+  callCert: file('Client certificate (PEM). Commands read it again when it changes.'),
   callKey: file('Private key of the client certificate (PEM)'),
   token: text({ default: '', description: 'Bearer token' }),
   tokenFile: file('File with a bearer token. Commands read it again when it changes.'),

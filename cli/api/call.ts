@@ -267,6 +267,7 @@ async function liveness (endpoint: Endpoint, timeoutMs: number): Promise<number>
 async function exchange (
   { url, authorization, certificates }: Endpoint, path: string, options: RequestOptions, timeoutMs: number
 ): Promise<IncomingMessage> {
+  const pems = await certificates()
   const http = new Http({ url })
   const node = { ...http.nodes.current, authorization }
   const limit = new AbortController()
@@ -274,7 +275,7 @@ async function exchange (
   // A node can close an idle connection just when it gets a write. The outcome of that write would be unknown.
   const request = { ...options, headers: { ...options.headers, connection: 'close' }, signal: limit.signal }
   try {
-    const response = await keepAlive(http.exchange(node, path, request, certificates))
+    const response = await keepAlive(http.exchange(node, path, request, pems))
     response.socket.ref()
     return response
   } catch (error) {

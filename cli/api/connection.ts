@@ -1,14 +1,12 @@
-import { readFile } from 'node:fs/promises'
-import type { Certificates } from '../../clients/node/src/connect.ts'
 import { tokenReader } from '../../clients/node/src/token-file.ts'
 import { defaultUrl, loadCallSettings, type CallSettings } from '../../app/config.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import { SettingsError } from '../../app/read-settings.ts'
 import type { CallTarget } from '../failures/call-failure.ts'
+import { certificateReader, type Pems } from './certificate-reader.ts'
 import { defaultProfile, readProfile, type PartialSettings, type Profile } from './profile.ts'
 import { Session, type AnonymousPost } from './session.ts'
 import { TokenCommand } from './token-command.ts'
-import { decodePem } from '../../formats/config/parse/decode-pem.ts'
 
 /** A source replaces all settings of a group. For example, `--token` also replaces CHANGEWELL_USER. */
 const groups = [['url'], ['token', 'tokenFile', 'tokenCommand', 'user'], ['ca'], ['cert', 'key']] as const
@@ -63,7 +61,8 @@ export interface Endpoint extends CallTarget {
   authorization: string | undefined
   /** Returns the current token. Set for a token file, a token command, and for a token of the profile that expires. */
   token?: (post: AnonymousPost) => Promise<string>
-  certificates: Certificates
+  /** Returns the current content of the files. */
+  certificates: () => Promise<Pems>
 }
 
 /**
@@ -84,9 +83,7 @@ export async function endpointOf (url: string, isAnonymous: boolean): Promise<En
   if (user !== '' && !user.includes(':')) faults.push('--user (CHANGEWELL_USER): expected name:password.')
   if ((cert === '') !== (key === '')) faults.push('--cert (CHANGEWELL_CALL_CERT) and --key (CHANGEWELL_CALL_KEY): set both or neither.')
   if (faults.length > 0) throw new SettingsError(faults)
-  const certificates = { ca: await readPem('ca', ca), cert: await readPem('cert', cert), key: await readPem('key', key) }
-  // If the CA file contains no certificates, Node.js reports no error, but trusts no server.
-  if (certificates.ca?.includes('-----BEGIN') === false) throw new ExplainedError(`${ca} contains no PEM certificate. Correct --ca.`)
+  const certificates = await certificateReader({ ca, cert, key })
   const endpoint = { url, cert, key, certificates, authorization: undefined }
   if (isAnonymous) return endpoint
   if (command !== null) return { ...endpoint, token: command.token.bind(command) }
@@ -99,14 +96,6 @@ export async function endpointOf (url: string, isAnonymous: boolean): Promise<En
 function readerOf (path: string): () => Promise<string> {
   const read = tokenReader(path)
   return () => read().catch(({ message }: Error) => { throw new ExplainedError(message) })
-}
-
-async function readPem (flag: string, path: string): Promise<Buffer | undefined> {
-  if (path === '') return undefined
-  const bytes = await readFile(path).catch(({ code }: NodeJS.ErrnoException) => {
-    throw new ExplainedError(`cannot read ${path} (${code}). Correct --${flag}.`)
-  })
-  return Buffer.from(decodePem(bytes))
 }
 
 function merge (sources: readonly PartialSettings[]): CallSettings {

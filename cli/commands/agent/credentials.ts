@@ -1,4 +1,4 @@
-import type { ConnectionOptions } from '../../../clients/node/src/http.ts'
+import type { ConnectionOptions, Source } from '../../../clients/node/src/http.ts'
 import { loadCallSettings } from '../../../app/config.ts'
 
 /** A program can still have a token that was replaced. */
@@ -6,7 +6,7 @@ const tokensMax = 10
 
 /** Knows the credentials of this command, so that reports can leave them out. */
 export class Credentials {
-  /** The options for a replica. They note each token that it uses. */
+  /** The options for a replica. They note each token and private key that it uses. */
   readonly options: ConnectionOptions
   readonly #fixed: string[]
   #tokens: string[] = []
@@ -20,11 +20,15 @@ export class Credentials {
     const settings = loadCallSettings()
     const inherited = [settings.token, settings.user.replace(/^[^:]*:?/, '')]
     this.#fixed = [token, key, ...basic, ...inherited].filter((each) => typeof each === 'string')
-    this.options = typeof token === 'function' ? { ...options, token: async () => this.#note(await token()) } : options
+    this.options = { ...options, token: this.#noting(token), key: this.#noting(key) }
   }
 
   get secrets (): string[] {
     return [...this.#fixed, ...this.#tokens]
+  }
+
+  #noting (source: Source | undefined): Source | undefined {
+    return typeof source === 'function' ? async () => this.#note(await source()) : source
   }
 
   #note (token: string): string {
