@@ -37,15 +37,15 @@ export class Downloads {
     if (!this.#running.hasRoom(owner)) {
       throw new Problem('TOO_MANY_READERS', { setting: 'CHANGEWELL_SNAPSHOTS_MAX', limit: config.snapshotsMax })
     }
-    const rights = access.of(request).view(null)
+    const endProblem = endProblemOf(request)
     this.#running.add(owner)
     try {
       if (consistency === 'linearizable') await raft.readBarrier()
       const { revision, chunks, discard } = await create(await database.store.view())
       request.blocked = true
-      const stream = Readable.from(untilRevoked(chunks, rights), { objectMode: false })
+      const stream = Readable.from(untilRevoked(chunks, endProblem), { objectMode: false })
       // Ends the download as soon as the caller loses access, even if the client reads nothing.
-      const unlisten = access.onChange(() => { if (rights?.revokedProblem() != null) stream.destroy() })
+      const unlisten = access.onChange(() => { if (endProblem() !== null) stream.destroy() })
       stream.once('close', () => {
         this.#running.remove(owner)
         unlisten()
@@ -60,7 +60,24 @@ export class Downloads {
   }
 }
 
-type Rights = ReturnType<ReturnType<FastifyInstance['access']['of']>['view']>
+type EndProblem = () => Problem | null
+
+/**
+ * Returns a function for the problem that ends a download. The expiry of a JWT does not end it: the download has no data
+ * from after its start, and it can take longer than any token of its issuer lasts. Other tokens also expire by rotation,
+ * which must lock out the old secret.
+ */
+function endProblemOf (request: FastifyRequest): EndProblem {
+  const { access } = request.server
+  const { trust } = access.permissions
+  const view = access.of(request).view(null)
+  const hasJwt = request.caller?.principal.kind === 'issuer'
+  return () => {
+    const problem = view?.revokedProblem() ?? null
+    if (!hasJwt || problem?.code !== 'CREDENTIAL_EXPIRED') return problem
+    return trust.isValid ? null : trust.problem
+  }
+}
 
 /**
  * Yields the chunks until the caller loses access. Checks the permissions before each chunk, because they may have
@@ -68,9 +85,9 @@ type Rights = ReturnType<ReturnType<FastifyInstance['access']['of']>['view']>
  *
  * @throws Problem RIGHTS_CHANGED
  */
-async function * untilRevoked (chunks: AsyncGenerator<Buffer>, rights: Rights): AsyncGenerator<Buffer> {
+async function * untilRevoked (chunks: AsyncGenerator<Buffer>, endProblem: EndProblem): AsyncGenerator<Buffer> {
   for await (const chunk of chunks) {
-    const problem = rights?.revokedProblem() ?? null
+    const problem = endProblem()
     if (problem !== null) throw problem
     yield chunk
   }
