@@ -34,6 +34,8 @@ export interface ProblemBody extends Partial<Violations> {
   identity?: string
   root?: string
   createdAt?: string
+  /** Set if the code is CREDENTIAL_EXPIRED. */
+  expiredAt?: string
   /** Set if the code is ROLLOUT_CONFLICT. */
   id?: number
 }
@@ -42,7 +44,7 @@ export interface ProblemBody extends Partial<Violations> {
 const advice: Record<string, [start: string, replacement: string]> = {
   UNAUTHENTICATED: [' Send valid credentials', ' Set --token or --user, or run changewell login.'],
   FORBIDDEN: [', or send "propose":true', '. For tenants, collections and schemas, use: changewell apply --propose'],
-  CREDENTIAL_EXPIRED: [' Send a new token', ' Use a new token, or run changewell login.'],
+  CREDENTIAL_EXPIRED: [' Send a new token', ' Use a new token, or run changewell login. To renew tokens, set --token-command.'],
   RIGHTS_CHANGED: [' (Reconnect with|Rebuild any)', ' To see your permissions, run: changewell whoami'],
   HISTORY_GONE: [' Read GET', ''],
   INHERITANCE_CHANGED: [' Read GET', ''],

@@ -6,6 +6,7 @@ import { consumerName, consumerProblem, isLive, type Consumer } from '../../mode
 import type { Verdict } from '../../model/verdict/types.ts'
 import { Watch } from '../../model/verdict/watch.ts'
 import { callOf, type StreamCall } from '../api/call.ts'
+import { hasLostCredentials } from '../api/lost-credentials.ts'
 import { VerdictSource } from './ask-verdict.ts'
 import { findReplaced, OtherValues } from './other-values.ts'
 import type { Write } from './undo-write.ts'
@@ -30,6 +31,8 @@ export interface Failure {
   note?: string
   /** True if more time changes nothing. */
   isFinal?: boolean
+  /** True if the credentials have ended, so the command can neither judge nor undo the write. */
+  isUnknown?: boolean
 }
 
 const firstPollMs = 25
@@ -40,6 +43,7 @@ const bakePollMsMax = 1000
 
 /** Drives the `Watch` of `--wait` and `--bake`: asks a node for verdicts, and prints progress. */
 export class ConsumerWait {
+  readonly #url: string
   readonly #send: StreamCall
   readonly #write: Written
   readonly #demands: Demands
@@ -55,8 +59,9 @@ export class ConsumerWait {
   #shownProgress: string | null = null
   #hasShownExcuse = false
 
-  constructor (send: StreamCall, write: Written, demands: Demands) {
+  constructor (url: string, send: StreamCall, write: Written, demands: Demands) {
     const plan = { confirmMs: demands.waitSeconds * 1000, bakeMs: demands.bakeSeconds * 1000 }
+    this.#url = url
     this.#send = send
     this.#write = write
     this.#demands = demands
@@ -154,8 +159,12 @@ export class ConsumerWait {
   }
 
   /** A node that does not answer can return before the deadline, so this failure is not final. */
-  #failureAfter (error: unknown): Failure {
+  async #failureAfter (error: unknown): Promise<Failure> {
     if (!(error instanceof ExplainedError)) throw error
+    if (await hasLostCredentials(error, this.#url)) {
+      this.#isCutOff = true
+      return { reason: error.message, isFinal: true, isUnknown: true }
+    }
     if (!this.#isCutOff) stderr.write(`Cannot watch the consumers, retrying: ${error.message}\n`)
     this.#isCutOff = true
     return {

@@ -7,8 +7,8 @@ import {
 import { escapeLine } from '../../lib/escape-controls.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import { isRejection, nullIfRefused, openCall, RejectedError, type Call } from '../api/call.ts'
+import { hasLostCredentials } from '../api/lost-credentials.ts'
 import { explainOldNode } from '../api/old-node.ts'
-import { SignedOutError } from '../api/session.ts'
 import { printWarning } from '../terminal/print-warning.ts'
 import { consumersText, currentStage, eventText, probeProblemOf } from '../terminal/rollout-text.ts'
 import { durationText } from '../terminal/time.ts'
@@ -63,9 +63,10 @@ export async function waitForRollout (wait: RolloutWait): Promise<RolloutDetails
     const isLate = elapsedMs >= seconds * 1000
     if (result instanceof Error) {
       if (isRejection(result, 'PROPOSAL_NOT_FOUND')) await assertNoPlainProposal(call, id)
-      if (isPermanent(result) && last === undefined) explainOldNode('rollouts')(result)
+      const isFinal = isPermanent(result) || await hasLostCredentials(result, url)
+      if (isFinal && last === undefined) explainOldNode('rollouts')(result)
       const isUnreachable = last === undefined && elapsedMs >= firstResponseMs
-      if (isPermanent(result) || isUnreachable || isLate) throw lostContact(id, last, result)
+      if (isFinal || isUnreachable || isLate) throw lostContact(id, last, result)
       progress.showFailure(result)
     } else {
       const { state, isWatched } = result
@@ -94,9 +95,9 @@ async function assertNoPlainProposal (call: Call, id: number): Promise<void> {
     `The proposal is ${found.body.state}. To see it, run: changewell proposals show ${id}`)
 }
 
-/** Other errors can end when a node restarts, or when the cluster has a new leader. */
+/** Other errors can end when a node restarts, with a new leader, or with a new token. */
 function isPermanent (error: Error): boolean {
-  if (!(error instanceof RejectedError)) return error instanceof SignedOutError
+  if (!(error instanceof RejectedError) || error.code === 'CREDENTIAL_EXPIRED') return false
   const status = error.problem.status!
   return status < 500 && status !== 408 && status !== 429
 }

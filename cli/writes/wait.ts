@@ -12,6 +12,7 @@ import { ConsumerWait } from './consumer-wait.ts'
 import { explainingStop } from './explaining-stop.ts'
 import { undoWrite, type Write } from './undo-write.ts'
 import { warningsOf } from './verdict-text.ts'
+import { rolloutExitCodes } from './wait-for-rollout.ts'
 import { isMissingTenant } from './written-tenants.ts'
 import type { AppliedWrite } from '../api/write-plan.ts'
 
@@ -94,7 +95,7 @@ export async function waitForConsumers (
   const call = callOf(send)
   const revision = written.revision ?? await newestRevision(call, written.tenant)
   const write = { previous: revision, ...written, revision }
-  const wait = new ConsumerWait(send, write, {
+  const wait = new ConsumerWait(options.url, send, write, {
     waitSeconds: options.wait,
     bakeSeconds: options.bake ?? 0,
     consumersMin: options.minConsumers ?? 0,
@@ -103,6 +104,7 @@ export async function waitForConsumers (
   const failure = await explainingStop(wait.findFailure(), stopText(write, options))
   if (wait.verdict !== null) printVerdict(wait.verdict, failure !== null)
   if (failure === null) return
+  if (failure.isUnknown) throw unknownResult(write, failure.reason)
 
   const { reason, keepsWrite, note = '' } = failure
   const hasChangedNothing = write.revision === write.previous
@@ -116,6 +118,12 @@ export async function waitForConsumers (
 
 function remainsText ({ revision }: Write): string {
   return `The write remains. To undo it, run: changewell undo ${revision}`
+}
+
+function unknownResult (write: Write, cause: string): ExplainedError {
+  const fact = `the result for revision ${write.revision} is unknown: ${cause}`
+  const message = write.revision === write.previous ? fact : `${fact}\n${remainsText(write)}`
+  return new ExplainedError(message, rolloutExitCodes.unknown)
 }
 
 function stopText (write: Write, { revertOnFailure }: WaitOptions): string {

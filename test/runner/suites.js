@@ -131,6 +131,7 @@ const overflow = {
   ],
   'test/app': ['plugins'],
   'test/auth': ['leaks.property'],
+  'test/auth/jwt': ['long-commands'],
   'test/backup': ['interruptions'],
   'test/cluster': ['disks', 'history-limits', 'many-readers', 'membership', 'recover', 'restart'],
   'test/delivery': ['churn'],
