@@ -74,3 +74,13 @@ export async function startIssuer (t: Test, certificate?: Issued): Promise<TestI
   }
   return issuer
 }
+
+/** Lets an issuer serve tokens as GitHub Actions does. Returns the variables with which a job requests them. */
+export function serveActionsTokens (issuer: TestIssuer, claims: () => Record<string, unknown>): Record<string, string> {
+  issuer.respond = async ({ url, headers }, response) => {
+    const aud = new URL(url!, issuer.url).searchParams.get('audience')
+    if (headers.authorization !== 'Bearer request') response.writeHead(401).end()
+    else response.end(JSON.stringify({ value: await issuer.sign({ aud, ...claims() }) }))
+  }
+  return { ACTIONS_ID_TOKEN_REQUEST_URL: `${issuer.url}/token?api-version=2.0`, ACTIONS_ID_TOKEN_REQUEST_TOKEN: 'request' }
+}

@@ -1,5 +1,5 @@
 # Plans each pull request, applies each merge, and looks for changes outside Git each night.
-# Set CHANGEWELL_URL. The runner needs changewell, gh and a route to the cluster. See docs/start/git.md.
+# Set CHANGEWELL_URL. The runner needs changewell, curl, gh and a route to the cluster. See docs/start/git.md.
 name: config
 on:
   pull_request:
@@ -7,9 +7,14 @@ on:
     branches: [main]
   schedule:
     - cron: '17 3 * * *'
+  workflow_dispatch:
+    inputs:
+      overwrite:
+        description: Names in which Git wins after a conflict. Paste them from the job that has failed.
+        type: string
 # Cancels the job of the previous merge. Otherwise, a revert would wait until the bad value has reached all instances.
 concurrency:
-  group: config-${{ github.event_name }}-${{ github.ref }}
+  group: config-${{ github.event_name == 'workflow_dispatch' && 'push' || github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 permissions:
   contents: read
@@ -21,18 +26,36 @@ jobs:
   config:
     runs-on: self-hosted
     steps:
+      - if: github.event_name == 'workflow_dispatch' && github.ref != 'refs/heads/main'
+        run: echo 'Run this workflow on the branch main.' >&2; exit 1
       - uses: actions/checkout@v4
-      - uses: actions/github-script@v7
-        with:
-          script: core.exportVariable('CHANGEWELL_TOKEN', await core.getIDToken('changewell'))
+      # A token of GitHub lasts five minutes. changewell runs this script whenever it needs a new one.
+      - run: |
+          cat > "$RUNNER_TEMP/token.sh" <<'END'
+          echo "authorization: Bearer $ACTIONS_ID_TOKEN_REQUEST_TOKEN" |
+            curl -fsS --retry 3 -H @- "$ACTIONS_ID_TOKEN_REQUEST_URL&audience=changewell"
+          END
       - if: github.event_name == 'pull_request'
         env:
           GH_TOKEN: ${{ github.token }}
           NUMBER: ${{ github.event.number }}
         run: |
-          changewell apply config acme --git --delete --dry-run --format markdown > plan.md
+          changewell apply config acme --git --delete --dry-run --format markdown \
+            --token-command "sh '$RUNNER_TEMP/token.sh'" > plan.md
           gh pr comment "$NUMBER" --body-file plan.md
-      - if: github.event_name == 'push'
-        run: changewell apply config acme --git --delete --yes --wait 60s
+      - if: github.event_name == 'push' || github.event_name == 'workflow_dispatch'
+        env:
+          OVERWRITE: ${{ inputs.overwrite }}
+        run: |
+          # xargs removes the quotes around pasted names, and expands nothing.
+          names=$(printf %s "$OVERWRITE" | xargs printf '%s\n')
+          set --
+          while IFS= read -r name; do
+            case $name in '' | --overwrite) ;; *) set -- "$@" "--overwrite=$name" ;; esac
+          done <<END
+          $names
+          END
+          changewell apply config acme --git --delete --yes --wait 60s "$@" \
+            --token-command "sh '$RUNNER_TEMP/token.sh'"
       - if: github.event_name == 'schedule'
-        run: changewell apply config acme --git --check
+        run: changewell apply config acme --git --check --token-command "sh '$RUNNER_TEMP/token.sh'"
