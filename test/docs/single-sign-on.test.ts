@@ -1,14 +1,16 @@
 import { execFile } from 'node:child_process'
 import { renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { promisify } from 'node:util'
 import { exportSPKI, importJWK, type CryptoKey } from 'jose'
 import t, { test } from 'tap'
-import { run, start } from '../app/command.ts'
+import { parse } from 'yaml'
+import { run, start, type CommandResult } from '../app/command.ts'
 import { tokenOf } from '../auth/files.ts'
 import { admin, startJwtNode } from '../auth/jwt/node.ts'
 import { program } from '../support/build.ts'
-import { inSeconds, startIssuer } from '../support/issuer.ts'
+import { inSeconds, serveActionsTokens, startIssuer } from '../support/issuer.ts'
 import { containing, matches } from '../support/matches.ts'
 import { keysPath } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'
@@ -22,9 +24,9 @@ const settings = { CHANGEWELL_URL: node.url, CHANGEWELL_TOKEN: tokenOf('root') }
 
 test('the commands of the page give rights to people, CI jobs and pods', async (t) => {
   writeFileSync(join(directory, 'client-secret'), 'secret\n')
-  // identity-providers.test.ts runs the other blocks, which need a mock of their provider.
+  // The other blocks need a mock of their provider. identity-providers.test.ts runs most of them.
   const commands = (await blocksOf('docs/operating/single-sign-on.md', 'sh'))
-    .filter((block) => !block.includes('$client_id')).join('')
+    .filter((block) => !block.includes('client_id')).join('')
     .replace('https://login.example.com', corp.url)
     .replace('https://token.actions.githubusercontent.com', github.url)
     .replace('https://gitlab.example.com', gitlab.url)
@@ -45,6 +47,36 @@ test('the commands of the page give rights to people, CI jobs and pods', async (
     [pods.sign({ sub: 'system:serviceaccount:shop:checkout', 'kubernetes.io': { namespace: 'shop' } }), { read: ['acme/common', 'acme/shop'] }],
   ]
   for (const [token, wanted] of callers) matches(t, (await whoami(await token)).body, wanted)
+})
+
+test('a job logs in with the client credentials of Keycloak, beside the issuer for people', async (t) => {
+  const keycloak = await startIssuer(t)
+  const form = { grant_type: 'client_credentials', client_id: 'deploy', client_secret: 'a+b&c' }
+  keycloak.respond = async (request, response) => {
+    const isValid = request.url === '/protocol/openid-connect/token' && await text(request) === `${new URLSearchParams(form)}`
+    const token = await keycloak.sign({ aud: ['changewell-jobs', 'account'], sub: '4f0c', azp: 'deploy', client_id: 'deploy' })
+    response.writeHead(isValid ? 200 : 401).end(JSON.stringify(isValid ? { access_token: token, expires_in: 300 } : {}))
+  }
+  await setIssuer('a-people', { ...keycloak.settings, clientId: 'changewell' })
+  const blocks = await blocksOf('docs/operating/single-sign-on.md', 'sh')
+  const follow = (word: string, variables: Record<string, string>): Promise<CommandResult> => {
+    const recipe = blocks.find((block) => block.includes(word))!.replace('https://keycloak.example.com/realms/acme', keycloak.url)
+    if (recipe.includes('https:')) throw new Error('the page has an issuer that this test does not replace')
+    const script = `changewell () { "${process.execPath}" "${program()}" "$@"; }\n${recipe}`
+    return start(t, [script], { CHANGEWELL_URL: node.url, ...variables }, { program: ['sh', '-ec'], cwd: directory }).ended
+  }
+  matches(t, await follow('issuers set jobs', settings), { code: 0, stderr: '' })
+  matches(t, await follow('KEYCLOAK_SECRET', { KEYCLOAK_SECRET: form.client_secret }), {
+    code: 0, stdout: /^identity\tjobs:deploy\nread\tacme\nwrite\tacme\/staging\n/,
+  })
+  matches(t, await follow('KEYCLOAK_SECRET', { KEYCLOAK_SECRET: 'wrong' }), { code: 1, stderr: /token command ended .*curl: .* 401/ })
+  for (const name of ['a-people', 'jobs']) await node.delete(`/issuers/${name}`, admin)
+})
+
+test('a job of GitHub Actions gets its token with the command of the page', async (t) => {
+  const [example] = await blocksOf('docs/operating/single-sign-on.md', 'yaml')
+  const variables = { ...parse(example!).env, ...serveActionsTokens(github, () => ({ repository_id: '42' })) }
+  matches(t, await run(t, ['whoami'], { CHANGEWELL_URL: node.url, ...variables }), { code: 0, stdout: /^identity\tgithub:ann\n/ })
 })
 
 test('issuers reads keys as PEM, explains an issuer that is down, and deletes an issuer', async (t) => {
