@@ -16,7 +16,7 @@ const opaqueMs = 60_000
 
 const timeoutMs = 30_000
 
-/** Of the output and of the errors of a command, only this many characters are kept. */
+/** Maximum characters that are kept of the output of a command, and of its errors. */
 const outputMax = 65_536
 
 /** The token that the command of `--token-command` prints. */

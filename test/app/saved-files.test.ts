@@ -59,7 +59,7 @@ test('files in other forms', async (t) => {
       t.strictSame((await loadBundle({ ...pems, usages: [], hasSharedCa: true })).faults, [])
 
       connectWith({ ca: pems.ca.path })
-      const { certificates } = await endpointOf('https://localhost:9000', true)
+      const certificates = await (await endpointOf('https://localhost:9000', true)).certificates()
       t.equal(String(new X509Certificate(String(certificates.ca))), String(new X509Certificate(ca.certificate)))
 
       const profile = { url: 'https://localhost:9000', user: 'zoë:x' }

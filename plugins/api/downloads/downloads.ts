@@ -63,8 +63,8 @@ export class Downloads {
 type EndProblem = () => Problem | null
 
 /**
- * Returns a function for the problem that ends a download. The expiry of a JWT does not end it: the download has no data
- * from after its start, and it can take longer than any token of its issuer lasts. Other tokens also expire by rotation,
+ * Returns a function for the problem that ends a download. The expiry of a JWT does not end it: the download has no
+ * data from after its start, and it can outlast any token of its issuer. Other tokens also expire by rotation,
  * which must lock out the old secret.
  */
 function endProblemOf (request: FastifyRequest): EndProblem {

@@ -55,7 +55,8 @@ test('--wait ends with an unknown result when a fixed token expires', async (t) 
 test('rollouts wait survives a late token file, but not the end of a fixed token', async (t) => {
   const { token, path, expire, renew } = await shortToken(t)
   await node.post('/imports', { changes: [{ type: 'tenant-create', tenant: 'acme/canary', ring: true }] }, admin)
-  const report = { name: 'web', inherit: true, intervalSeconds: 3600, revision: (await node.get('/changes?since=now', admin)).body.lastRevision }
+  const { lastRevision } = (await node.get('/changes?since=now', admin)).body
+  const report = { name: 'web', inherit: true, intervalSeconds: 3600, revision: lastRevision }
   await node.post('/tenants/acme%2Fcanary/consumers', report, admin)
   const changes = [{ tenant: 'acme', collection: 'settings', key: 'a', data: 3 }]
   const { id } = (await node.post('/imports', { changes, stages: [{ ring: 'canary', seconds: 3600 }] }, withToken(token))).body
@@ -75,18 +76,23 @@ test('a long upload continues with a new token', async (t) => {
   connectWith({ tokenFile: path })
   const change = (key: string): Change => (
     { type: 'put', tenant: 'acme', collection: 'settings', key, data: Buffer.from(JSON.stringify('x'.repeat(70_000))) })
+  const now = performance.now.bind(performance)
+  let skippedMs = 0
+  t.intercept(performance, 'now', { value: () => now() + skippedMs })
   const written: string[] = []
   async function * changes (): AsyncGenerator<Change> {
     yield change('first')
     await renew()
-    const now = performance.now.bind(performance)
-    t.capture(performance, 'now', () => now() + 11_000)
+    skippedMs += 11_000
     yield change('second')
     await waitFor(() => written.length === 2, 'the first writes')
     expire()
+    // The last request is then empty.
+    skippedMs += 11_000
     yield change('third')
   }
-  await streamWrites(await openStreamCall(node.url), changes(), { message: undefined, onKey: (key) => { written.push(key) } }, () => {})
+  const onKey = (key: string): void => { written.push(key) }
+  await streamWrites(await openStreamCall(node.url), changes(), { message: undefined, onKey }, () => {})
   t.strictSame(written, ['first', 'second', 'third'])
 })
 
