@@ -137,7 +137,7 @@ export async function openStreamCall (urls: string, options: CallOptions = {}): 
       const isUsable = endpoint === checked || endpoint === order.at(-1) ||
         await liveness(endpoint, nodeTimeoutMs).then((status) => status < 300, () => false)
       if (!isUsable) continue
-      const token = await endpoint.token?.(postAnonymously)
+      const token = await endpoint.token?.(postAnonymously, typeof body !== 'string')
       let isSent = false
       try {
         const answer = await send(

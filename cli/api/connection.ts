@@ -60,7 +60,7 @@ export interface Endpoint extends CallTarget {
   /** The header for a password or a fixed token. */
   authorization: string | undefined
   /** Returns the current token. Set for a token file, a token command, and for a token of the profile that expires. */
-  token?: (post: AnonymousPost) => Promise<string>
+  token?: (post: AnonymousPost, isUpload?: boolean) => Promise<string>
   /** Returns the current content of the files. */
   certificates: () => Promise<Pems>
 }
@@ -86,7 +86,7 @@ export async function endpointOf (url: string, isAnonymous: boolean): Promise<En
   const certificates = await certificateReader({ ca, cert, key })
   const endpoint = { url, cert, key, certificates, authorization: undefined }
   if (isAnonymous) return endpoint
-  if (command !== null) return { ...endpoint, token: command.token.bind(command) }
+  if (command !== null) return { ...endpoint, token: (_post, isUpload) => command!.token(isUpload) }
   if (token + tokenFile + user === '') return endpoint
   if (tokenFile !== '') return { ...endpoint, token: readerOf(tokenFile) }
   if (session !== null && merge(given).token + user === '') return { ...endpoint, token: session.token.bind(session) }

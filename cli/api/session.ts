@@ -52,16 +52,18 @@ export class Session {
    * Returns the token. Renews it in the background if it expires soon, so that a slow issuer cannot delay a request,
    * such as the renewal of a lease.
    *
+   * @param isUpload true to wait for that renewal, because the token must last until the end of the request
    * @throws SignedOutError; ExplainedError if the token has expired, and the cluster or the issuer is unavailable
    */
-  async token (post: AnonymousPost): Promise<string> {
+  async token (post: AnonymousPost, isUpload = false): Promise<string> {
     const isFirstCall = this.#isFirstCall
     this.#isFirstCall = false
     if (this.#remainingMs <= requestMs) {
       await this.#renewOnce(post).catch((error: unknown) => { if (this.#remainingMs <= 0) throw error })
     } else if (this.#isDue && performance.now() >= this.#nextAttemptAt) {
       const renewal = this.#renewOnce(post).catch(() => { this.#nextAttemptAt = performance.now() + retryPauseMs })
-      if (isFirstCall) await Promise.race([renewal, sleep(firstWaitMs, null, { ref: false })])
+      if (isUpload) await renewal
+      else if (isFirstCall) await Promise.race([renewal, sleep(firstWaitMs, null, { ref: false })])
     }
     return this.#profile.token!
   }

@@ -39,11 +39,13 @@ export class TokenCommand {
    * Returns the token. After half of its lifetime, renews it in the background, so that a slow or failing issuer delays
    * no request.
    *
+   * @param isUpload true to wait for that renewal, because the token must last until the end of the request
    * @throws ExplainedError if the command fails, and there is no valid token
    */
-  async token (): Promise<string> {
+  async token (isUpload = false): Promise<string> {
     if (Date.now() >= this.#renewAt) this.#renewal ??= this.#renew().finally(() => { this.#renewal = null })
-    if (this.#renewal !== null && this.#expiresAt - Date.now() <= requestMs) await keepAlive(this.#renewal)
+    const needsNewToken = isUpload || this.#expiresAt - Date.now() <= requestMs
+    if (this.#renewal !== null && needsNewToken) await keepAlive(this.#renewal)
     if (this.#failure !== null && this.#expiresAt <= Date.now()) throw this.#failure
     return this.#token
   }

@@ -18,7 +18,7 @@ function issuer (t: Test, first: string) {
   const clock = { seconds: 0 }
   t.capture(Date, 'now', () => (startedAt + clock.seconds) * 1000)
   const command = new TokenCommand(`echo >> ${log}; cat ${path}`)
-  return { path, clock, token: () => command.token(), runs: () => readFileSync(log).length }
+  return { path, clock, token: (isUpload?: boolean) => command.token(isUpload), runs: () => readFileSync(log).length }
 }
 
 test('runs the command once, and again after half of the lifetime', async (t) => {
@@ -32,6 +32,14 @@ test('runs the command once, and again after half of the lifetime', async (t) =>
   t.equal(await token(), old, 'the request does not wait for the renewal')
   await waitFor(async () => await token() === next, 'the new token')
   t.equal(runs(), 2)
+})
+
+test('starts an upload only after a due renewal', async (t) => {
+  const { path, clock, token } = issuer(t, jwt({ exp: startedAt + 300 }))
+  await token()
+  writeFileSync(path, 'next')
+  clock.seconds = 150
+  t.equal(await token(true), 'next')
 })
 
 test('keeps a valid token during an outage, and recovers after its expiry', async (t) => {

@@ -23,7 +23,7 @@ async function sessionWith (name: string, seconds: number, changes = {}) {
   const renewals: Array<{ resolve: (granted: Granted) => void, reject: (error: Error) => void }> = []
   const session = new Session(name, profile)
   const post = (): Promise<Granted> => new Promise((resolve, reject) => { renewals.push({ resolve, reject }) })
-  return { renewals, token: () => session.token(post) }
+  return { renewals, token: (isUpload?: boolean) => session.token(post, isUpload) }
 }
 
 test('uses a valid token while its renewal gets no response', async (t) => {
@@ -33,6 +33,15 @@ test('uses a valid token while its renewal gets no response', async (t) => {
   t.equal(renewals.length, 1)
   renewals[0]!.resolve({ token: 'new', identity: 'corp:ann', expiresInSeconds: 3600 })
   await waitFor(async () => await token() === 'new', 'the new token')
+})
+
+test('starts an upload only after a due renewal', async (t) => {
+  const { renewals, token } = await sessionWith('upload', 3600, { renewAt: new Date(0).toISOString() })
+  t.equal(await token(), 'old')
+  const forUpload = token(true)
+  await waitFor(() => renewals.length > 0, 'the renewal')
+  renewals[0]!.resolve({ token: 'new', identity: 'corp:ann', expiresInSeconds: 3600 })
+  t.equal(await forUpload, 'new')
 })
 
 test('waits for the renewal of an expired token, and reports its failure', async (t) => {
