@@ -53,6 +53,8 @@ test('names only existing error codes', async (t) => {
     'RAFT_CONFORMANCE',
     // The token of GitHub's command line.
     'GH_TOKEN',
+    // Variables of CI jobs.
+    'ACTIONS_ID_TOKEN_REQUEST_TOKEN', 'ACTIONS_ID_TOKEN_REQUEST_URL', 'GITLAB_TOKEN', 'KEYCLOAK_SECRET', 'OVERWRITE',
     // Sealed values: the code of the clients, keys in examples, and the start of a constant of go-jose.
     'UNSEAL_FAILED', 'DB_PASSWORD', 'SMTP_PASSWORD', 'LDAP_PASSWORD', 'API_TOKEN', 'ECDH_ES_A',
     // The code of a state that a validator refuses, a mark of the auditor's list, and variables in examples.
