@@ -80,7 +80,8 @@ test('reads the responses of OAuth servers and GitHub', async (t) => {
 
 test('explains a failure without the token or the command', async (t) => {
   const secret = jwt({ exp: startedAt })
-  const messageOf = (command: string): Promise<string> => new TokenCommand(command).token().catch(({ message }) => message)
+  const messageOf = (command: string): Promise<string> => (
+    new TokenCommand(command).token().catch(({ message }) => message))
   for (const output of ['', `Bearer ${secret}`, `{"id_token":"${secret}"}`]) {
     t.equal(await messageOf(`echo '${output}'`),
       'the token command printed neither a token nor JSON with "access_token" or "value". ' +

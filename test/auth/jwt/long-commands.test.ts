@@ -46,10 +46,9 @@ test('--wait ends with an unknown result when a fixed token expires', async (t) 
   const put = start(t, ['put', 'acme/settings', 'a', '2', ...wait, '--token', token], settings)
   await put.waitForOutput(/revision/)
   expire()
-  matches(t, await put.ended, {
-    code: 5,
-    stderr: /result for revision \d+ is unknown: The token expired at .* set --token-command\.\nThe write remains\. To undo it, run/,
-  })
+  const result = await put.ended
+  matches(t, result, { code: 5, stderr: /result for revision \d+ is unknown: The token expired at / })
+  t.match(result.stderr, /set --token-command\.\nThe write remains\. To undo it, run/)
 })
 
 test('rollouts wait survives a late token file, but not the end of a fixed token', async (t) => {
