@@ -41,6 +41,8 @@ export interface NewEvent extends Party {
   pauseCause?: PauseCause
   /** The error of the next write of a rollout, if `reason` describes it. */
   errorCode?: ProblemCode
+  /** In an abort or an undo by the cluster: the name of the tenant of the first consumer that has failed. */
+  failedTenant?: string
 }
 
 export interface ProposalEvent extends NewEvent {

@@ -8,8 +8,8 @@ import type { Habit, Verdict } from '../verdict/types.ts'
 import type { Watch } from '../verdict/watch.ts'
 import { errorCodeOf, pauseCauseOf } from './causes.ts'
 import type { Advance, LookFacts } from './facts.ts'
-import { currentOf, firstLate, isStarting, type Failure, type Phase } from './phases.ts'
-import { pauseFor, reasonOf, shortText, type Pause } from './reasons.ts'
+import { currentOf, firstLate, isStarting, type Phase } from './phases.ts'
+import { failureOf, pauseFor, reasonOf, shortText, type Failure, type Pause } from './reasons.ts'
 import type { Bake, Tracker } from './tracker.ts'
 
 export interface Look {
@@ -140,7 +140,8 @@ function retryOrAbort ({ failure, setback }: Phase & { name: 'failing' }, look: 
   if (setback === null) return { type: 'abort', ...failure, ...pace }
   const isSecondAttempt = look.record.rollout!.retry !== undefined
   if (isSecondAttempt) {
-    return { type: 'abort', reason: `in the second attempt, ${failure.reason}`, ...pace }
+    const reason = `in the second attempt, ${failure.reason}`
+    return { type: 'abort', ...failure, reason, ...pace }
   }
   const { verdict, explanation, ...retry } = setback
   return { type: 'retry', reason: failure.reason, retry, ...pace }
@@ -262,7 +263,7 @@ export interface LastWriteVerdicts {
 
 export type LastWriteAction =
   | { type: 'wait' }
-  | { type: 'undo', reason: string }
+  | { type: 'undo' } & Failure
   /** Leave the write in place, and tell people with the event `unconfirmed`. */
   | { type: 'warn', result: 'bad' | 'unknown', summary: string }
   /** Leave the write in place, without an event. */
@@ -278,9 +279,9 @@ export function decideLastWrite (
 ): LastWriteAction {
   const { result, summary } = guarded
   if (result === 'bad') {
-    const reason = reasonOf(guarded, record)
-    if (guarded.keepsWrite) return notUndone('the earlier values were bad too', reason)
-    return { type: 'undo', reason }
+    const failure = failureOf(guarded, record)
+    if (guarded.keepsWrite) return notUndone('the earlier values were bad too', failure.reason)
+    return { type: 'undo', ...failure }
   }
   if (guarded.cause === 'replaced') {
     return { type: 'end', result: 'unknown', summary: 'a later write has replaced its values' }

@@ -1,13 +1,13 @@
 /* Names the situation of a running rollout. docs/internals/rollouts.md has the diagram. */
-import { proposalLimits, type NewEvent, type ProposalRecord } from '../proposal-record.ts'
+import { proposalLimits, type ProposalRecord } from '../proposal-record.ts'
 import { freezeText } from '../protection.ts'
 import { currentStageOf, labelOf } from '../rollout-record.ts'
 import type { Verdict } from '../verdict/types.ts'
 import type { Advance, Judged, LookFacts, Setback } from './facts.ts'
 import type { HealthLog } from './health-log.ts'
-import { pauseFor, pauseForGaps, reasonOf, type Pause } from './reasons.ts'
-
-export type Failure = Pick<NewEvent, 'errorCode'> & { reason: string }
+import {
+  failureOf, pauseFor, pauseForGaps, reasonOf, type Failure, type Pause,
+} from './reasons.ts'
 
 /**
  * No record stores the phase: each look derives it again. The first phase that applies wins, and a
@@ -54,8 +54,8 @@ const lateMsMax = 60_000
 
 export function phaseOf (record: ProposalRecord, facts: LookFacts, memory: Memory): Phase {
   const { setback, freeze, nextWave } = facts
-  const reason = failureOf(record, facts, memory)
-  if (reason !== null) return { name: 'failing', failure: { reason }, setback }
+  const failure = findFailure(record, facts, memory)
+  if (failure !== null) return { name: 'failing', failure, setback }
 
   if (record.rollout!.isHeld === true || facts.isRestored) return { name: 'held' }
   if (freeze !== undefined) return { name: 'frozen', reason: freezeText(freeze) }
@@ -105,13 +105,18 @@ export function lateSinceOf (
   return memory.lateSince ?? facts.now
 }
 
-function failureOf (record: ProposalRecord, facts: LookFacts, { health }: Memory): string | null {
+function findFailure (record: ProposalRecord, facts: LookFacts, memory: Memory): Failure | null {
   const { setback, judged, authorRefusal } = facts
-  if (setback !== null) return `${reasonOf(setback.verdict, record)}; ${setback.explanation}`
+  if (setback !== null) {
+    const failure = failureOf(setback.verdict, record)
+    return { ...failure, reason: `${failure.reason}; ${setback.explanation}` }
+  }
   const bad = judged.find(({ verdict }) => endsStage(verdict))
-  if (bad !== undefined) return reasonOf(bad.verdict, record)
-  if (record.events.length > proposalLimits.events) return 'the rollout has paused too often'
-  return health?.failure ?? authorRefusal
+  if (bad !== undefined) return failureOf(bad.verdict, record)
+  const reason = record.events.length > proposalLimits.events
+    ? 'the rollout has paused too often'
+    : memory.health?.failure ?? authorRefusal
+  return reason === null ? null : { reason }
 }
 
 function obstacleOf (record: ProposalRecord, facts: LookFacts, { health }: Memory): Pause | null {

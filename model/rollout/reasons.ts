@@ -18,17 +18,24 @@ export function pauseForGaps (gaps: string[]): Pause {
   return pauseFor('incomplete-list', `the list of consumers is incomplete. ${gaps.join(' ')}`)
 }
 
+export type Failure = Pick<NewEvent, 'errorCode' | 'failedTenant'> & { reason: string }
+
+type Suspicion = Pick<Verdict, 'suspects' | 'summary'>
+
 /** Describes the first consumer behind a verdict. */
-export function reasonOf (
-  { suspects, summary }: Pick<Verdict, 'suspects' | 'summary'>, { tenants }: ProposalRecord
-): string {
+export function reasonOf (verdict: Suspicion, record: ProposalRecord): string {
+  return failureOf(verdict, record).reason
+}
+
+/** Describes the first consumer behind a bad verdict, and names its tenant. */
+export function failureOf ({ suspects, summary }: Suspicion, { tenants }: ProposalRecord): Failure {
   const [first] = suspects.instances
-  if (first === undefined) return summary
+  if (first === undefined) return { reason: summary }
   // The readers of a rollout have rights for the names at its start.
   const isReadable = tenants.some((tenant) => isWithin(first.tenant, tenant))
-  if (!isReadable) return 'a consumer in a renamed tenant: details are hidden'
+  if (!isReadable) return { reason: 'a consumer in a renamed tenant: details are hidden' }
   const more = suspects.count === 1 ? '' : ` and ${count(suspects.count - 1, 'other consumer')}`
-  return `${consumerName(first)}${more}: ${first.problem}`
+  return { reason: `${consumerName(first)}${more}: ${first.problem}`, failedTenant: first.tenant }
 }
 
 /** A reason can contain the text of a consumer or a hook. */

@@ -49,7 +49,7 @@ async function keepFirst (app: FastifyInstance, id: number): Promise<Stored> {
   const first = own && findDuplicate(app, own)
   if (own === undefined || first === undefined || first.id >= id) return { id }
   const reason = `it repeats ${first.needsApproval ? 'proposal' : 'rollout'} ${first.id}`
-  const write = isRolling(own) ? abortWrite(own, reason) : stepWrite(own, { state: 'withdrawn', event: { type: 'withdrawn', reason } })
+  const write = isRolling(own) ? abortWrite(own, { reason }) : stepWrite(own, { state: 'withdrawn', event: { type: 'withdrawn', reason } })
   // The proposal is stored, so an error here must not say that nothing was written.
   const outcome = await app.raft.propose(write).catch(() => null)
   return outcome?.ok === true ? { id: first.id, existing: true } : { id }

@@ -130,7 +130,7 @@ export class ProposalKeeper {
 
 /** Returns the write that ends a proposal whose data has changed. */
 export function conflictWrite (record: ProposalRecord, reason: string): WriteDraft {
-  return isRolling(record) ? abortAtOnceWrite(record, reason) : stepWrite(record, { state: 'outdated', event: { type: 'outdated', reason } })
+  return isRolling(record) ? abortAtOnceWrite(record, { reason }) : stepWrite(record, { state: 'outdated', event: { type: 'outdated', reason } })
 }
 
 /** Returns the time at which a proposal expires unless it is approved. */

@@ -6,7 +6,7 @@ import {
   type Review, type Transition,
 } from '../../model/proposal-record.ts'
 import { servedTrialOf, withoutPlaces } from '../../model/rollout-record.ts'
-import { shortText } from '../../model/rollout/reasons.ts'
+import { shortText, type Failure } from '../../model/rollout/reasons.ts'
 import type { Authored, Operation, Outcome, WriteDraft } from '../../model/types.ts'
 
 /** A write of a proposal has these outcomes if its data or its protection has changed since. */
@@ -67,13 +67,14 @@ export function stageWrite (
  * Returns the write that ends a rollout without its changes. Any node may send it at any time. The leader then
  * withdraws the trial in waves.
  */
-export function abortWrite (record: ProposalRecord, reason: string, errorCode?: ProblemCode): WriteDraft {
-  return stepWrite(record, { state: 'aborted', event: { type: 'aborted', reason, ...errorCode && { errorCode } } })
+export function abortWrite (record: ProposalRecord, { reason, errorCode, failedTenant }: Failure): WriteDraft {
+  const details = { ...errorCode && { errorCode }, ...failedTenant !== undefined && { failedTenant } }
+  return stepWrite(record, { state: 'aborted', event: { type: 'aborted', reason, ...details } })
 }
 
 /** Like `abortWrite`, but all processes lose the trial together. */
-export function abortAtOnceWrite (record: ProposalRecord, reason: string, errorCode?: ProblemCode): WriteDraft {
-  const write = abortWrite(record, reason, errorCode)
+export function abortAtOnceWrite (record: ProposalRecord, failure: Failure): WriteDraft {
+  const write = abortWrite(record, failure)
   const hasPlaces = servedTrialOf(record.rollout) !== undefined
   return hasPlaces ? { ...write, step: { ...write.step!, rollout: withoutPlaces(record.rollout!) } } : write
 }

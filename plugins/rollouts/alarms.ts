@@ -1,7 +1,7 @@
 import { rejectionText } from '../../model/consumer.ts'
 import { isRolling, type ProposalRecord } from '../../model/proposal-record.ts'
 import type { Stage } from '../../model/rollout-record.ts'
-import { reasonOf } from '../../model/rollout/reasons.ts'
+import { failureOf, type Failure } from '../../model/rollout/reasons.ts'
 import { trialPartOf } from '../../model/trial.ts'
 import type { Verdict } from '../../model/verdict/types.ts'
 import { ownerOfProposal } from '../../storage/rows/proposals.ts'
@@ -74,16 +74,16 @@ export class RolloutAlarms {
     const { database, judge, propose } = this.#context
     this.#alarmed.delete(record.id)
     try {
-      const refusalReason = this.#refusalReasonOf(record)
-      if (refusalReason !== null) {
-        assertApplied(await propose(abortWrite(record, refusalReason)))
+      const refusal = this.#refusalOf(record)
+      if (refusal !== null) {
+        assertApplied(await propose(abortWrite(record, refusal)))
         return
       }
       for (const stage of ringStagesOf(record)) {
         const query = { ...stageQuery(database.catalog, record, stage), isLocal: true }
         const verdict = await judge(ownerOfProposal(record), query)
         if (!this.#justifiesAbort(verdict, record, stage)) continue
-        assertApplied(await propose(abortWrite(record, reasonOf(verdict, record))))
+        assertApplied(await propose(abortWrite(record, failureOf(verdict, record))))
         return
       }
     } catch (error) {
@@ -103,7 +103,7 @@ export class RolloutAlarms {
   }
 
   /** Returns the reason for an abort, or null if no process has rejected the present trial. */
-  #refusalReasonOf (record: ProposalRecord): string | null {
+  #refusalOf (record: ProposalRecord): Failure | null {
     const refusal = this.#refusals.get(record.id)
     const { trial } = record.rollout!
     if (refusal === undefined || trial === undefined) return null
@@ -114,6 +114,6 @@ export class RolloutAlarms {
     const tenant = this.#context.database.catalog.tenantById(tenants.at(-1)!)?.name ?? ''
     const problem = rejectionText(rejected!, failed === true)
     const suspects = { count: 1, instances: [{ tenant, name, instance, problem }] }
-    return reasonOf({ suspects, summary: '' }, record)
+    return failureOf({ suspects, summary: '' }, record)
   }
 }

@@ -1,9 +1,11 @@
 import type { ProblemCode } from '../../model/problem.ts'
-import { writeOf, type ProposalRecord, type Transition } from '../../model/proposal-record.ts'
+import {
+  writeOf, type NewEvent, type ProposalRecord, type Transition,
+} from '../../model/proposal-record.ts'
 import { noReach, type GuardReach } from '../../model/protection.ts'
 import type { Rollout } from '../../model/rollout-record.ts'
 import { decideLastWrite, type LastWriteVerdicts } from '../../model/rollout/decide.ts'
-import { shortText } from '../../model/rollout/reasons.ts'
+import { shortText, type Failure } from '../../model/rollout/reasons.ts'
 import type { WriteDraft } from '../../model/types.ts'
 import type { Habit, Verdict } from '../../model/verdict/types.ts'
 import { Watch } from '../../model/verdict/watch.ts'
@@ -65,7 +67,7 @@ export class LastWriteRun {
       case 'wait':
         return
       case 'undo':
-        return await this.#undo(record, action.reason)
+        return await this.#undo(record, action)
       case 'warn':
         return await this.#warn(record, action)
       case 'end':
@@ -110,7 +112,7 @@ export class LastWriteRun {
 
   async #reachOfUndo (record: ProposalRecord): Promise<GuardReach> {
     try {
-      const { repair, ...write } = await this.#undoWrite(record, '')
+      const { repair, ...write } = await this.#undoWrite(record, { reason: '' })
       return await this.#context.database.reachOf(write)
     } catch (error) {
       if (!isRefusal(error)) throw error
@@ -119,25 +121,25 @@ export class LastWriteRun {
     }
   }
 
-  async #undo (record: ProposalRecord, reason: string): Promise<void> {
+  async #undo (record: ProposalRecord, failure: Failure): Promise<void> {
     try {
-      assertApplied(await this.#context.propose(await this.#undoWrite(record, reason)))
+      assertApplied(await this.#context.propose(await this.#undoWrite(record, failure)))
     } catch (error) {
       if (!isRefusal(error)) throw error
       const triesAgain = temporaryCodes.includes(error.code) && !this.#watch.isOverdue()
       if (triesAgain) return
-      const summary = `the undo has failed with ${error.code}: ${reason}`
+      const summary = `the undo has failed with ${error.code}: ${failure.reason}`
       await this.#warn(record, { result: 'bad', summary })
     }
   }
 
   /** @throws Problem UNDO_CONFLICT, UNDO_TOO_LARGE, REVISION_TRIMMED */
-  async #undoWrite (record: ProposalRecord, reason: string): Promise<WriteDraft> {
+  async #undoWrite (record: ProposalRecord, failure: Failure): Promise<WriteDraft> {
+    const { reason, failedTenant } = failure
     const { database } = this.#context
     const rollout = withOutcome(record, { result: 'bad', summary: reason })
-    const step = stepWrite(record, {
-      state: 'undone', event: { type: 'undone', reason }, rollout, term: this.#term,
-    })
+    const event: NewEvent = { type: 'undone', reason, ...failedTenant && { failedTenant } }
+    const step = stepWrite(record, { state: 'undone', event, rollout, term: this.#term })
     const whole = await readWholeWrite(database, writeOf(record)!.revision, () => {})
     const undo = await planUndo(database, whole, { authored: step, assertAllowed: () => {} })
     // A hook can demand something in the message, such as a ticket.

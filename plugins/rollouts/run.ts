@@ -165,7 +165,7 @@ export class RolloutRun {
         return
       case 'abort': {
         const writeOf = action.isAtOnce ? abortAtOnceWrite : abortWrite
-        return await this.#send(writeOf(record, action.reason, action.errorCode))
+        return await this.#send(writeOf(record, action))
       }
       case 'start-wave':
         return await this.#startWave(action.advance, observation.view!)

@@ -139,7 +139,7 @@ t.test('hides the reasons that release 0.3.0 has stored without a code', async (
     'Tenant "old/child" and its child tenants have 1 key. This write would add 1, but the limit is 1 (keysMax).',
   ]) {
     const id = await start(put('K', 2, 'old/child'))
-    await raft.propose(abortWrite(database.proposals.byId.get(id)!, reason))
+    await raft.propose(abortWrite(database.proposals.byId.get(id)!, { reason }))
     await assertHidden(t, reader, id, /secret|keysMax/)
   }
 })

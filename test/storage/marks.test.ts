@@ -62,7 +62,7 @@ for (const firstVersion of [4, 5]) {
       t.equal(await contentOf('b'), 'AAAA')
       const record = database.proposals.byId.get(1)!
       const content = await readProposalContent(database.store, 1)
-      if (isAborted) await apply(abortWrite(record, 'rejected'), write(create('b')))
+      if (isAborted) await apply(abortWrite(record, { reason: 'rejected' }), write(create('b')))
       else await apply(finalWrite(record, content, { state: 'applied', event: { type: 'finished' } }))
       t.equal(await contentOf('b'), isAborted ? null : 'AAAA')
     })

@@ -195,6 +195,7 @@ const event = Type.Object({
   root: attribution.root,
   ring: Type.Optional(Type.String({ description: 'In the events of a stage: its percentage, or the last segment of the name of its ring.' })),
   reason: Type.Optional(Type.String({ description: 'Explains the event to people. It can contain the text of a consumer or a hook.' })),
+  failedTenant: Type.Optional(Type.String({ description: 'If the cluster has aborted or undone a rollout because of a consumer: the name of its tenant. Absent in the events of release 0.4.0.' })),
   pauseCause: Type.Optional(Type.String({ description: 'The cause of a pause, as in the rollout. Absent in the events of release 0.3.0.' })),
 })
 

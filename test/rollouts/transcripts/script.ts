@@ -137,7 +137,7 @@ export class Script {
   }
 
   abort (): Promise<void> {
-    return this.#apply('aborted by a person', abortWrite(this.record, 'unwanted'))
+    return this.#apply('aborted by a person', abortWrite(this.record, { reason: 'unwanted' }))
   }
 
   async put (tenant: string, key = 'MODE'): Promise<void> {

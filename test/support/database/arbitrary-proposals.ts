@@ -28,7 +28,7 @@ const advance = fc.boolean().map((aborts): Plan => async (database) => {
   const { id, rollout, version } = record
   const content = await readProposalContent(database.store, id)
   if (rollout === undefined) return finalWrite(record, content, { state: 'applied', event: { type: 'approved', identity: 'bob' } })
-  if (version > 1) return aborts ? abortWrite(record, 'rejected') : finalWrite(record, content, { state: 'applied', event: { type: 'finished' } })
+  if (version > 1) return aborts ? abortWrite(record, { reason: 'rejected' }) : finalWrite(record, content, { state: 'applied', event: { type: 'finished' } })
   const { then } = await planOverrides(database, content, rollout.stages[0]!, rollout.lease)
   return conditionalWrite(record, content, { state: 'running', event: { type: 'stage-started', ring } }, then)
 })
@@ -53,8 +53,8 @@ export async function trialStep (database: Database, action: TrialAction): Promi
   if (record === undefined) return await startTrial(database)
   const rollout = record.rollout!
   const content = await readProposalContent(database.store, record.id)
-  if (action === 'abort') return abortWrite(record, 'rejected')
-  if (action === 'abort at once') return abortAtOnceWrite(record, 'unhealthy')
+  if (action === 'abort') return abortWrite(record, { reason: 'rejected' })
+  if (action === 'abort at once') return abortAtOnceWrite(record, { reason: 'unhealthy' })
   if (action === 'finish') return finalWrite(record, content, { state: 'applied', event: { type: 'finished' } })
   if (action === 'progress' || (action === 'ring' && rollout.overrides > 0)) {
     return stepWrite(record, { state: 'running', rollout: { ...rollout, waitedMs: record.version } })
