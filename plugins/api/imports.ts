@@ -18,6 +18,7 @@ import { isSubmission, submit } from '../proposals/submit.ts'
 import type { SuccessfulOutcome, WriteRequest } from '../writes/index.ts'
 import { assertUndoable, change, expectationOf, operationOf } from './import-changes.ts'
 import { checkCommit, statedCommit } from './import-commit.ts'
+import { admitRevert, isRevert } from './import-revert.ts'
 import { markChange } from './marks.ts'
 import { skippedChecks } from './planned-write.ts'
 import { acceptSubmission, renderStaging } from './proposals/render.ts'
@@ -36,6 +37,7 @@ const body = Type.Object({
   commit: statedCommit,
   dryRun: Type.Optional(Type.Boolean({ description: 'Writes nothing, but fails if the import would fail. Validation hooks are called with `"dryRun":true`. The role `read` is enough: see `skippedChecks`.' })),
   mark: Type.Optional(markChange),
+  isRevert,
   ...submission,
 }, {
   additionalProperties: false,
@@ -91,6 +93,7 @@ async function imports (instance: FastifyInstance): Promise<void> {
       checkCommit(request.body.commit)
       write.commit = request.body.commit
     }
+    if (request.body.isRevert === true) await app.responses.inTurn(request, () => admitRevert(request, write))
     const hasLaterTypes = then.some(({ type }) => laterTypes.includes(type))
     async function completeWrite (): Promise<void> {
       await checkLaterTypes(request, write)
@@ -193,4 +196,4 @@ function withoutForceHint (error: unknown): never {
   throw new Problem('SCHEMA_VIOLATED', violations)
 }
 
-export default fp(imports, { name: 'api/imports', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'schemas', 'writes', 'trace', 'trials'] })
+export default fp(imports, { name: 'api/imports', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'schemas', 'writes', 'trace', 'trials', 'consumers'] })

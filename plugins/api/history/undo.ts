@@ -7,7 +7,7 @@ import { Problem, type Problems } from '../../../model/problem.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { assertClusterVersion } from '../../../model/cluster-version.ts'
 import type { Violations } from '../../../model/schema-violation.ts'
-import { findNewState, type FindConsumed } from '../../../storage/plan/new-state.ts'
+import { findNewState } from '../../../storage/plan/new-state.ts'
 import { UndoStates } from '../../../storage/plan/undo-states.ts'
 import { planUndo, type Undo } from '../../../storage/plan/undo.ts'
 import { readWholeWrite, type WholeWrite } from '../../../storage/plan/whole-write.ts'
@@ -16,6 +16,7 @@ import { tenantNameLimits } from '../../http/limits.ts'
 import { messageHeader, newMessage, problems } from '../../http/route-schemas.ts'
 import { isSubmission } from '../../proposals/submit.ts'
 import { boundValuesOf } from '../../schemas/bindings.ts'
+import { consumedFor } from '../consumed-for.ts'
 import { runPlan, type Plan } from '../run-plan.ts'
 import { plannedChange, planNotes, rejectIdempotencyKey, sendPlan } from '../planned-write.ts'
 import { plannedStaging, submission, submitted } from '../proposals/schemas.ts'
@@ -186,15 +187,6 @@ export function undoRoute (instance: FastifyInstance): void {
     } catch (error) {
       if (error instanceof Problem) return false
       throw error
-    }
-  }
-
-  function consumedFor ({ owner }: FastifyRequest): FindConsumed {
-    return async (tenants) => {
-      const found = await app.consumers.list(owner, { tenant: 0, includes: (id) => tenants.has(id) })
-      const isComplete = found.unreachable.length === 0 && found.incompleteSeconds === 0
-      if (found.consumers.length > 0) return database.catalog.tenant(found.consumers[0]!.tenant)?.id
-      return isComplete ? null : undefined
     }
   }
 

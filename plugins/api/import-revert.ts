@@ -1,0 +1,51 @@
+/* The field `isRevert` of an import. */
+import type { FastifyRequest } from 'fastify'
+import { Type } from '../../lib/schema-type.ts'
+import { invalidField, Problem, type ProblemCode } from '../../model/problem.ts'
+import { writeOf } from '../../model/proposal-record.ts'
+import { findUndoneWrites, undoneWritesMax } from '../../storage/plan/undone-writes.ts'
+import { isSubmission, type Submission } from '../proposals/submit.ts'
+import type { WriteRequest } from '../writes/index.ts'
+import { consumedFor } from './consumed-for.ts'
+
+export const isRevert = Type.Optional(Type.Boolean({
+  description: `States that the changes only take back up to ${undoneWritesMax} earlier writes, ` +
+    'in the changed tenants and their descendants. If undos would make the same changes, and would only return to ' +
+    'earlier values, the import passes protections and freezes like them. Otherwise, it fails with the code ' +
+    '`INVALID_FIELD`. Also requires `read`, and the names of tenants instead of their ids.',
+}))
+
+const undoRefusals: ProblemCode[] = ['UNDO_CONFLICT', 'UNDO_TOO_LARGE', 'REVISION_TRIMMED', 'REVISION_LOST']
+
+/**
+ * Lets a write pass protections and freezes. Needs a turn.
+ *
+ * @throws Problem INVALID_FIELD, FORBIDDEN
+ */
+export async function admitRevert (request: FastifyRequest & { body: Submission }, write: WriteRequest): Promise<void> {
+  const app = request.server
+  if (isSubmission(request.body)) throw invalidField('/isRevert', 'cannot be combined with a proposal or a rollout')
+  app.prepareWrite(request, write)
+  await app.raft.readBarrier()
+  const access = app.access.of(request)
+  for (const [place, { tenant }] of write.then.entries()) access.assert('read', tenant, `/changes/${place}`)
+  const writes = await findUndoneWrites(app.database, write.then, {
+    authored: access.authored,
+    assertAllowed (tenant) {
+      if (!access.can('read', tenant)) access.assert('read', undefined)
+    },
+    findConsumed: consumedFor(request),
+  }).catch((error: unknown) => {
+    if (error instanceof Problem && undoRefusals.includes(error.code)) return null
+    throw error
+  })
+  if (writes === null) {
+    throw invalidField('/isRevert', 'is true, but no undo returns to earlier values with exactly these changes')
+  }
+  write.isRepair = true
+  // A write can end only one proposal or rollout.
+  const whole = writes.find(({ isPart }) => !isPart)
+  const records = [...app.database.proposals.byId.values()]
+  const record = whole && records.find((each) => writeOf(each)?.revision === whole.revision)
+  if (record?.state === 'applied') write.undoes = record
+}

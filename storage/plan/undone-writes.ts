@@ -1,0 +1,115 @@
+/* Finds out whether an import, such as that of a `git revert`, has the same effect as undos. */
+import { Slices } from '../../lib/pacing/slices.ts'
+import { normalizedJson } from '../../model/json/normalized-json.ts'
+import { isWithin, parentOf } from '../../model/names.ts'
+import type { Authored, Operation } from '../../model/types.ts'
+import { readCatalogHistory } from '../read/branch.ts'
+import { readPastChange } from '../read/past-values.ts'
+import { idsOf, type Mutation } from '../rows/catalog.ts'
+import { tenantNameOf, type Change } from '../rows/change.ts'
+import { findNewState, type FindConsumed } from './new-state.ts'
+import { planUndo } from './undo.ts'
+import { readWholeWrite, type WholeWrite } from './whole-write.ts'
+
+type Database = Parameters<typeof planUndo>[0] & Parameters<typeof findNewState>[0]
+
+export const undoneWritesMax = 10
+
+export interface UndoJudge {
+  authored: Authored
+  /** Called with each name of a tenant that an undo uses. Throws to refuse the request. */
+  assertAllowed: (tenant: string) => void
+  findConsumed: FindConsumed
+}
+
+/**
+ * Returns the writes that some operations take back in their tenants and the descendants. Returns
+ * null if the operations do more or less, or if one undo is more than a return to earlier values.
+ *
+ * @param operations refer to tenants by name
+ * @throws Problem, like `readWholeWrite` and `planUndo`
+ */
+export async function findUndoneWrites (
+  database: Database, operations: readonly Operation[], judge: UndoJudge
+): Promise<WholeWrite[] | null> {
+  const tenants = [...new Set(operations.map(({ tenant }) => tenant!))]
+  const select = selectorOf(database, tenants)
+  const writes: WholeWrite[] = []
+  const undos: Operation[][] = []
+  for (const inside of await lastRevisionsOf(database, operations)) {
+    if (writes.some(({ previous, revision }) => previous < inside && inside <= revision)) continue
+    if (writes.length === undoneWritesMax) return null
+    const write = await readWholeWrite(database, inside, select)
+    const undo = await planUndo(database, write, { ...judge, needsDescendants: true })
+    if (await findNewState(database, write, undo, judge.findConsumed) !== null) return null
+    writes.push(write)
+    undos.push(undo.changes)
+  }
+  const [wanted, possible] = [await effectsOf(operations), await effectsOf(undos.flat())]
+  return wanted.join() === possible.join() ? writes : null
+}
+
+/** A deleted tenant keeps the name that it has in the change. */
+function selectorOf ({ catalog }: Database, tenants: string[]): (change: Change) => boolean {
+  const ids = new Set(tenants.map((name) => catalog.tenantByName(name)?.id))
+  const deleted = tenants.filter((name) => catalog.tenantByName(name) === null)
+  return (change) => change.scope.tenants.some((id) => ids.has(id)) ||
+    deleted.some((name) => isWithin(tenantNameOf(change) ?? '', name))
+}
+
+/** Returns the revisions that have last changed the data of the operations. */
+async function lastRevisionsOf (
+  database: Database, operations: readonly Operation[]
+): Promise<number[]> {
+  const { catalog, store, revision } = database
+  const found: Array<number | undefined> = []
+  for (const { type, tenant, collection, key } of operations) {
+    const node = catalog.tenantByName(tenant!)
+    const row = node?.collections.get(collection ?? '')
+    if (type === 'tenant-delete') found.push(node?.id)
+    else if (row === undefined || key === undefined) found.push(row?.revision)
+    else found.push((await readPastChange(store, idsOf(row), key, revision))?.revision)
+  }
+  const creations = operations.filter(({ type }) => type.endsWith('-create'))
+  return found.concat(await deletionsBefore(database, creations)).flatMap((each) => each ?? [])
+}
+
+/** Returns the revision of the last deletion of each tenant and collection, if there is one. */
+async function deletionsBefore (database: Database, creations: Operation[]): Promise<number[]> {
+  if (creations.length === 0) return []
+  const references = [...new Set(creations.map(({ tenant }) => tenant!))]
+  const { steps } = await readCatalogHistory(database, { references }, database.firstRevision)
+  const newest = new Map<string, number>()
+  for (const { revision, mutations } of steps.toReversed()) {
+    for (const mutation of mutations) newest.set(placeIn(mutation), revision)
+  }
+  const idOf = (name: string): number | undefined => database.catalog.tenantByName(name)?.id
+  return creations.flatMap(({ tenant = '', collection }) => {
+    const place = collection === undefined
+      ? `tenant ${idOf(parentOf(tenant)) ?? 0} ${tenant.split('/').at(-1)}`
+      : `collection ${idOf(tenant)} ${collection}`
+    return newest.get(place) ?? []
+  })
+}
+
+/** Returns the kind, the id of the parent and the name. */
+function placeIn (mutation: Mutation): string {
+  if (mutation.kind === 'collection') return `collection ${mutation.tenant} ${mutation.name}`
+  return `tenant ${mutation.row?.parent} ${mutation.row?.segment}`
+}
+
+/** Returns sorted texts. A deleted collection loses its schemas, with or without a change. */
+async function effectsOf (operations: readonly Operation[]): Promise<string[]> {
+  const placeOf = ({ tenant, collection }: Operation): string => `${tenant}\n${collection}`
+  const deleted = new Set(operations.filter(({ type }) => type === 'collection-delete').map(placeOf))
+  const slices = new Slices()
+  const effects: string[] = []
+  for (const operation of operations) {
+    if (slices.isOver) await slices.next()
+    const { type, key, data, ring, ttlSeconds, lease } = operation
+    if (type === 'collection-update' && deleted.has(placeOf(operation))) continue
+    const value = data && normalizedJson(data)
+    effects.push(JSON.stringify([type, placeOf(operation), key, value, ring, ttlSeconds, lease]))
+  }
+  return effects.sort()
+}
