@@ -19,3 +19,8 @@ export function printLongWarning (warning: string): void {
 export function omitRepeatedWarnings (): void {
   printed = new Set()
 }
+
+/** Returns the warnings since `omitRepeatedWarnings`. */
+export function printedWarnings (): string[] {
+  return [...printed ?? []]
+}

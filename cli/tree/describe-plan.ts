@@ -8,7 +8,7 @@ import { describeReach, type Reach } from '../api/reach.ts'
 import { describeDifference, type Difference } from '../terminal/difference.ts'
 import { shownInPlan } from '../terminal/hide-secrets.ts'
 import { startOf, valueChanges } from '../terminal/value-differences.ts'
-import { isRemoval, type HeldChange, type Plan, type PlannedChange } from './plan.ts'
+import { isConflict, isRemoval, type HeldChange, type Plan, type PlannedChange } from './plan.ts'
 
 /** A plan with the result of the check of its sealed values and secrets. */
 export type CheckedPlan = Plan & { warnings: Finding[] }
@@ -22,6 +22,14 @@ const heldTitles = {
   unseen: 'Kept, because only the cluster has changed it',
   'taken-back': 'Left out, because it was taken back',
   conflict: 'Changed on both sides',
+}
+
+const deferredTitles = {
+  frozen: 'Left for a later job, because of a freeze',
+  conflict: 'Left for a later job, because of a conflict',
+  temporary: 'Left for a later job, because of a temporary value',
+  refused: 'Left for a later job, because a check has failed',
+  rollout: 'Written later, because another write goes first',
 }
 
 const signs = { added: '+', changed: '~', removed: '-' }
@@ -40,13 +48,15 @@ export function changesText (changes: PlannedChange[]): string {
  * Describes a plan for a comment on a pull request. All names and values are in one code block, so they stay text.
  *
  * @param staging lines about the stages
+ * @param doubts the warnings that are not about values
  */
-export function planMarkdown (plan: CheckedPlan, reach: Reach, staging: string[] = []): string {
+export function planMarkdown (plan: CheckedPlan, reach: Reach, staging: string[] = [], doubts: string[] = []): string {
   const changes = plan.changes.flatMap((change) => linesOf(differenceOf(change)))
   const notes = [...staging, ...describeReach(reach).split('\n').slice(0, -1), ...notesOf(plan)].map((note) => `# ${note}`)
   // Each line starts with a sign or with four spaces, so no line can end the block.
   const shownNotes = firstLines(notes.map(escapeLine), markdownLengthMax / 6)
-  const warnings = firstLines(warningsOf(plan).map((warning) => `! ${escapeLine(warning)}`), markdownLengthMax / 12)
+  const allWarnings = [...doubts.map((doubt) => `Warning: ${doubt}`), ...warningsOf(plan)]
+  const warnings = firstLines(allWarnings.map((warning) => `! ${escapeLine(warning)}`), markdownLengthMax / 12)
   const lines = [...warnings, ...firstLines(changes.map(escapeLine), markdownLengthMax * 3 / 4), ...shownNotes]
   const block = lines.length === 0 ? '' : `\n\`\`\`diff\n${lines.join('\n')}\n\`\`\`\n`
   return `**Changewell: ${summaryOf(plan)}**\n${block}\n`
@@ -61,8 +71,10 @@ export function planJson (plan: CheckedPlan, reach: Reach, fields: object): stri
   const heldTexts = reportedHeld(plan.held).map(({ change, reason, commit, write }) => (
     jsonWith({ reason, commit, write }, { change: textOf(change) })))
   const held = heldTexts.length === 0 ? undefined : `[${heldTexts.join()}]`
+  const deferredTexts = plan.deferred.map(({ changes, ...rest }) => jsonWith(rest, { changes: listOf(changes) }))
+  const deferred = deferredTexts.length === 0 ? undefined : `[${deferredTexts.join()}]`
   const head = { ...fields, plan: id, unchanged, skipped, reach: reach.keys, reachOmitted: reach.omitted, warnings }
-  return `${jsonWith(head, { changes: listOf(changes), kept: listOf(kept), blocked: listOf(blocked), held })}\n`
+  return `${jsonWith(head, { changes: listOf(changes), kept: listOf(kept), blocked: listOf(blocked), held, deferred })}\n`
 }
 
 function summaryOf ({ changes, unchanged }: Plan): string {
@@ -106,8 +118,7 @@ export function reportedHeld (held: HeldChange[]): HeldChange[] {
 }
 
 export function listedHeld (held: HeldChange[]): HeldChange[] {
-  const isConflict = ({ reason }: HeldChange): number => Number(reason === 'conflict')
-  return reportedHeld(held).sort((a, b) => isConflict(b) - isConflict(a)).slice(0, listedHeldMax)
+  return reportedHeld(held).sort((a, b) => Number(isConflict(b)) - Number(isConflict(a))).slice(0, listedHeldMax)
 }
 
 export function heldLines (held: HeldChange[]): string[] {
@@ -121,7 +132,7 @@ export function heldLines (held: HeldChange[]): string[] {
   return rest === 0 ? lines : [...lines, `The same applies to ${count(rest, 'other change')}.`]
 }
 
-function notesOf ({ kept, blocked, skipped, held }: Plan): string[] {
+function notesOf ({ kept, blocked, skipped, held, deferred }: Plan): string[] {
   const lists = {
     'Only in the cluster, and kept without --delete': kept.map(subjectOf),
     'Different from the folder, but blocked by a temporary value': blocked.map(subjectOf),
@@ -130,7 +141,8 @@ function notesOf ({ kept, blocked, skipped, held }: Plan): string[] {
   const notes = Object.entries(lists).filter(([, names]) => names.length > 0).map(([title, names]) => `${title}: ${shortList(names)}`)
   const isDrift = reportedHeld(held).length > 0
   const advice = 'To accept the state of the cluster, commit it. To insist on the folder, add --overwrite with the name.'
-  return [...heldLines(held), ...isDrift ? [advice] : [], ...notes]
+  const later = deferred.map(({ cause, changes }) => `${deferredTitles[cause]}: ${shortList(changes.map(subjectOf))}`)
+  return [...heldLines(held), ...isDrift ? [advice] : [], ...notes, ...later]
 }
 
 function firstLines (lines: string[], lengthMax: number): string[] {

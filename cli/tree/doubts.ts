@@ -4,7 +4,7 @@ import { escapeLine } from '../../lib/escape-controls.ts'
 import { isWithin, parentOf } from '../../model/names.ts'
 import { nameOf } from '../api/item.ts'
 import { nameOfStem, stemsOf } from './file-names.ts'
-import { isRemoval, type Plan } from './plan.ts'
+import { deferredChangesOf, isRemoval, type Plan } from './plan.ts'
 import type { Folder } from './read-folder.ts'
 import { intendedTenant } from './tenant-file.ts'
 
@@ -39,7 +39,7 @@ export async function placeDoubt ({ path, top, tree }: Folder): Promise<string |
 /** Returns why the deletions of a plan are probably a mistake, or null. */
 export function deletionDoubt (plan: Plan, folder: Folder): string | null {
   const { path, top, tree, sources, ignored, empty } = folder
-  const removals = plan.changes.filter(isRemoval)
+  const removals = plan.changes.concat(deferredChangesOf(plan)).filter(isRemoval)
   if (removals.length === 0) return null
   if ([...tree.values()].every(({ size }) => size === 0)) return `${path} contains no collection`
   // Git removes a folder with its last file, but leaves an empty one for a submodule.

@@ -18,6 +18,12 @@ export function hashIn (tree: Tree, item: ItemName): string {
   return hashOf(contentIn(tree, item))
 }
 
+/** Returns the revision of a permanent value in a tree of the cluster. */
+export function revisionIn (tree: Tree, { tenant, collection, key }: ItemName): number | undefined {
+  const value = key === undefined ? undefined : tree.get(tenant)?.get(collection!)?.values.get(key)
+  return value === undefined || isTemporary(value) ? undefined : value.revision
+}
+
 export function * itemsOf (tree: Tree): Generator<ItemName> {
   for (const [tenant, collections] of tree) {
     yield { tenant }

@@ -1,39 +1,66 @@
 /* Compares a folder and a cluster with their mark, to find the side that has changed an item. */
 import { keyOf, type ItemName } from '../../formats/mark/item.ts'
-import type { MarkEntry } from '../../formats/mark/state.ts'
+import { isTakenBack, type MarkEntry, type MarkState } from '../../formats/mark/state.ts'
 import { isWithin } from '../../model/names.ts'
 import { nameOf } from '../api/item.ts'
-import { hideSecrets } from '../terminal/hide-secrets.ts'
 import { changedFields, hasFields } from './changed-fields.ts'
 import { subjectOf } from './describe-plan.ts'
-import { containersOf, contentIn, hashIn, itemsOf } from './items.ts'
-import type { HeldChange, Plan, PlannedChange } from './plan.ts'
+import { containersOf, contentIn, hashIn, revisionIn } from './items.ts'
+import type { HeldChange, PlannedChange } from './plan.ts'
 import type { Folder } from './read-folder.ts'
+import { decideTakenBack, type Abort, type Decision, type TakenBackWrite } from './taken-back.ts'
 import type { Tree } from './tree.ts'
 
-/** After a write of more fields is taken back, each new value of the key is a conflict. */
-const fieldsMax = 16
+export type MergeState = Omit<MarkState, 'commits'>
 
 export class Merge {
-  readonly #folder: Folder
-  readonly #current: Tree
-  readonly #entries: Map<string, MarkEntry> | null
+  readonly folder: Folder
+  readonly current: Tree
+  /** Without entries, the folder wins everywhere. */
+  readonly state: MergeState
+  /** The short id of the commit of the folder. Empty without `--git`. */
+  readonly commit: string
+  /** The results of `keyOf` for each unit that was taken back. */
+  readonly takenBack: string[][] = []
+  readonly decisions = new Map<string, Decision>()
   readonly #overwritten: string[]
 
-  /**
-   * @param entries null if there is no mark. The folder then wins everywhere.
-   * @param overwritten the names of the tenants, collections and keys in which the folder wins
-   */
-  constructor (folder: Folder, current: Tree, entries: Map<string, MarkEntry> | null, overwritten: string[]) {
-    this.#folder = folder
-    this.#current = current
-    this.#entries = entries
+  /** @param overwritten the names of the tenants, collections and keys in which the folder wins */
+  constructor (folder: Folder, current: Tree, state: MergeState, commit: string, overwritten: string[]) {
+    this.folder = folder
+    this.current = current
+    this.state = state
+    this.commit = commit
     this.#overwritten = overwritten
+  }
+
+  /** Call this before `hold`, for each write that was taken back. */
+  decide (write: TakenBackWrite, abort: Abort | null): void {
+    const isUnreported = this.state.unreported.includes(write.id)
+    const isChanged = (item: ItemName): boolean => !this.isUnchangedInFolder(item)
+    const decisions = decideTakenBack(write, { abort, isUnreported, isChanged })
+    for (const [id, decision] of decisions) this.decisions.set(id, decision)
+    this.takenBack.push(...write.units.map((unit) => unit.map(({ id }) => id)))
+  }
+
+  /** Returns true unless an earlier job has already tried to make a change. */
+  isNew (item: ItemName): boolean {
+    if (this.commit === '') return true
+    const [waiting] = this.state.waiting.get(keyOf(item)) ?? []
+    return waiting !== hashIn(this.folder.tree, item) && !this.isUnchangedInFolder(item)
+  }
+
+  /** Returns the commits that a change belongs to. A correction also belongs to the commit that it corrects. */
+  commitsOf (item: ItemName): string[] {
+    const [marked, , written] = this.entryOf(item)
+    const [, waiting] = this.state.waiting.get(keyOf(item)) ?? []
+    const isInEffect = marked === hashIn(this.current, item)
+    return [this.isNew(item) ? this.commit : [], waiting ?? [], isInEffect ? [] : written ?? []].flat()
   }
 
   /** Returns true if the folder has the same content for an item as the mark. */
   isUnchangedInFolder (item: ItemName): boolean {
-    return !this.#folderWins(item) && this.#entryOf(item)[0] === hashIn(this.#folder.tree, item)
+    return !this.#folderWins(item) && this.entryOf(item)[0] === hashIn(this.folder.tree, item)
   }
 
   /**
@@ -44,11 +71,13 @@ export class Merge {
   hold (changes: PlannedChange[], rolling: ReadonlySet<string>): HeldChange[] {
     const held = new Map<string, HeldChange>()
     const added = new Set(changes.filter(({ type, before }) => type === 'put' && before === undefined)
-      .map((change) => hashIn(this.#folder.tree, change) + change.key))
+      .map((change) => hashIn(this.folder.tree, change) + change.key))
     for (const change of changes) {
       const reason = this.#reasonToHold(change, rolling.has(keyOf(change)), added)
-      const [, , commit, previousRevision] = this.#entryOf(change)
-      if (reason !== null) held.set(keyOf(change), { change, reason, commit, previousRevision })
+      const [, , commit, previousRevision] = this.entryOf(change)
+      const decision = this.decisions.get(keyOf(change))
+      if (reason === null || decision === 'offer') continue
+      held.set(keyOf(change), { change, reason, commit, previousRevision, decision })
     }
     const all = new Map(changes.map((change) => [keyOf(change), change]))
     const isDeleted = (item: ItemName): boolean => all.get(keyOf(item))?.type.endsWith('-delete') === true && !held.has(keyOf(item))
@@ -62,74 +91,37 @@ export class Merge {
       if (own === undefined) {
         const missing = containers.map((item) => held.get(keyOf(item))).filter((each) => each?.change.type.endsWith('-create'))
         for (const each of missing) each!.reason = 'conflict'
-      } else if (containers.some(isDeleted) || keyOf(change) === keyOf({ tenant: this.#folder.top })) {
+      } else if (containers.some(isDeleted) || keyOf(change) === keyOf({ tenant: this.folder.top })) {
         own.reason = 'conflict'
       }
     }
     return [...held.values()]
   }
 
-  /** Returns the entries after a plan is written or submitted. An item that the plan leaves out keeps its entry. */
-  entriesAfter (plan: Plan, commit: string, revision: number): Map<string, MarkEntry> {
-    const { tree, unmanaged, top } = this.#folder
-    const earlier = this.#entries ?? new Map<string, MarkEntry>()
-    const { held, blocked, kept, skipped } = plan
-    const left = new Set([...held.map(({ change }) => change), ...blocked, ...kept, ...skipped].map(keyOf))
-    const isUnmanaged = (key: string): boolean => {
-      const [tenant, collection] = JSON.parse(key) as [string, string | null]
-      return unmanaged.covers(tenant, collection ?? undefined)
-    }
-    const entries = new Map<string, MarkEntry>()
-    for (const item of itemsOf(tree)) {
-      const [key, wanted] = [keyOf(item), hashIn(tree, item)]
-      if (left.has(key) && wanted !== hashIn(this.#current, item)) continue
-      entries.set(key, earlier.get(key)?.[0] === wanted ? earlier.get(key)! : [wanted])
-    }
-    for (const [key, entry] of earlier) {
-      if (!entries.has(key) && (left.has(key) || isUnmanaged(key))) entries.set(key, entry)
-    }
-    for (const change of plan.changes.filter(({ tenant }) => isWithin(tenant, top))) {
-      const [before, after] = [contentIn(this.#current, change), contentIn(tree, change)]
-      // The hash of an earlier password would confirm a guess.
-      const isSecret = change.key !== undefined && hideSecrets(change.key, [before, after])[0] !== before
-      const entry: MarkEntry = [hashIn(tree, change), isSecret ? null : hashIn(this.#current, change), commit, revision]
-      if (hasFields(after)) entry[4] = this.#entries === null ? [] : changedFields(before, after, fieldsMax)
-      entries.set(keyOf(change), entry)
-    }
-    return entries
-  }
-
-  /** Returns the entries as if these changes had never been submitted. */
-  entriesWithout (changes: PlannedChange[]): Map<string, MarkEntry> | null {
-    const entries = this.#entries && new Map(this.#entries)
-    for (const change of changes) entries?.set(keyOf(change), [hashIn(this.#current, change)])
-    return entries
-  }
-
   /** @param added the hash and the name of each new key of the plan */
   #reasonToHold (change: PlannedChange, isRolling: boolean, added: Set<string>): HeldChange['reason'] | null {
-    const [marked, replaced, , previousRevision = 0, fields] = this.#entryOf(change)
-    const current = hashIn(this.#current, change)
+    const entry = this.entryOf(change)
+    const [marked, , , , fields] = entry
+    const current = hashIn(this.current, change)
     if (this.#folderWins(change) || current === marked) return null
-    const isUnwritten = replaced === null && current !== '' && (change.ifRevision ?? Infinity) <= previousRevision
-    const isTakenBack = current === replaced || isUnwritten
-    if (this.isUnchangedInFolder(change)) return isRolling ? null : isTakenBack ? 'taken-back' : 'unseen'
-    if (!isTakenBack) return 'conflict'
+    const isBack = isTakenBack(entry, current, revisionIn(this.current, change))
+    if (this.isUnchangedInFolder(change)) return isRolling ? null : isBack ? 'taken-back' : 'unseen'
+    if (!isBack) return 'conflict'
     if (isRolling) return null
     // A value that was taken back could return under another name, or together with another field.
     if (change.type === 'delete') return added.has(marked + change.key) ? 'conflict' : null
-    const wanted = contentIn(this.#folder.tree, change)
+    const wanted = contentIn(this.folder.tree, change)
     if (fields === undefined || !hasFields(wanted)) return null
-    const changed = changedFields(contentIn(this.#current, change), wanted)
+    const changed = changedFields(contentIn(this.current, change), wanted)
     return fields.length === 0 || changed.some((field) => fields.includes(field)) ? 'conflict' : null
   }
 
   #folderWins (item: ItemName): boolean {
-    return this.#entries === null || this.#overwritten.some((name) => isNamed(item, name))
+    return this.state.entries === null || this.#overwritten.some((name) => isNamed(item, name))
   }
 
-  #entryOf (item: ItemName): MarkEntry {
-    return this.#entries?.get(keyOf(item)) ?? ['']
+  entryOf (item: ItemName): MarkEntry {
+    return this.state.entries?.get(keyOf(item)) ?? ['']
   }
 }
 

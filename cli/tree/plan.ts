@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import type { WaitCause } from '../../formats/mark/state.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import { parentOf } from '../../model/names.ts'
@@ -21,8 +22,21 @@ export interface HeldChange {
   /** The short id of the commit that has last written the item, and the revision before that write. */
   commit?: string | undefined
   previousRevision?: number | undefined
+  /** Set if the job cannot succeed while it leaves the change out. See `Decision`. */
+  decision?: 'ask' | 'report' | undefined
   /** The later write of the key. */
   write?: { revision: number, timestamp: string, author: string | undefined }
+}
+
+export interface Obstacle {
+  cause: WaitCause
+  /** Sentences for a terminal. */
+  reason: string
+}
+
+/** Changes that `--partial` leaves for a later write. */
+export interface DeferredUnit extends Obstacle {
+  changes: PlannedChange[]
 }
 
 export interface Plan {
@@ -33,6 +47,8 @@ export interface Plan {
   /** The deletions that the plan leaves out. */
   kept: PlannedChange[]
   held: HeldChange[]
+  /** Also contains the conflicts of `held`, and `blocked`. Empty without `--partial`. */
+  deferred: DeferredUnit[]
   /** Keys of the folder that have a value with a lease or an expiry in the cluster. */
   skipped: Array<{ tenant: string, collection: string, key: string }>
   /** Deletions and puts that must wait: the permanent value differs from the folder, but a temporary one hides it. */
@@ -51,7 +67,7 @@ interface PlanOptions {
   hold?: ((changes: PlannedChange[]) => HeldChange[]) | undefined
 }
 
-type Findings = Omit<Plan, 'id' | 'held'>
+type Findings = Omit<Plan, 'id' | 'held' | 'deferred'>
 
 /**
  * Returns the changes that make the cluster equal to a folder. Sends nothing.
@@ -81,7 +97,24 @@ export function planChanges (wanted: Tree, current: Tree, options: PlanOptions):
   const changes = possible.filter((change) => !omitted.has(change)).sort(bySharing)
   addSchemaConditions(changes, current)
   const blocked = waiting.filter((change) => !omitted.has(change))
-  return { ...found, id: idOf(changes), changes, held, blocked, kept: options.deletes ? [] : deletions.concat(hidden) }
+  const kept = options.deletes ? [] : deletions.concat(hidden)
+  return { ...found, id: idOf(changes), changes, held, deferred: [], blocked, kept }
+}
+
+/** Returns a plan without the changes of some units. */
+export function withDeferred (plan: Plan, deferred: DeferredUnit[]): Plan {
+  const omitted = new Set(deferredChangesOf({ deferred }))
+  const changes = plan.changes.filter((change) => !omitted.has(change))
+  return { ...plan, id: idOf(changes), changes, deferred }
+}
+
+export function deferredChangesOf ({ deferred }: Pick<Plan, 'deferred'>): PlannedChange[] {
+  return deferred.flatMap(({ changes }) => changes)
+}
+
+/** Returns true if a person must choose between the folder and the cluster. */
+export function isConflict ({ reason, decision }: HeldChange): boolean {
+  return reason === 'conflict' || decision === 'ask'
 }
 
 function assertSameRings (wanted: Tree, current: Tree): void {

@@ -5,7 +5,7 @@ import type { StatedCommit } from '../../model/commit.ts'
 import { jsonWith } from '../../model/json/raw-json.ts'
 import { splitContent, type MarkChange } from '../../model/mark.ts'
 import { describeViolation, type Violation, type Violations } from '../../model/schema-violation.ts'
-import { RejectedError, type StreamCall } from '../api/call.ts'
+import { isRejection, RejectedError, type StreamCall } from '../api/call.ts'
 import { explainMissingRings, explainOldNode, lacksChangeType, oldNodeTexts } from '../api/old-node.ts'
 import { subjectOf } from './describe-plan.ts'
 import { requestText, type PlannedChange } from './plan.ts'
@@ -22,7 +22,11 @@ interface SendOptions extends SubmitOptions {
   message?: string | undefined
   commit?: StatedCommit | undefined
   mark?: MarkChange | undefined
+  isRevert?: true
 }
+
+/** The response. `isRevert` says that the write has passed a freeze like an undo. */
+export type Sent = (Import & { isRevert?: true }) | Submitted
 
 /** Thrown if the node rejects a plan for a reason that another client can have caused since the comparison. */
 export class OutdatedPlanError extends ExplainedError {
@@ -42,10 +46,13 @@ const passedCodes = ['STAGES_REQUIRED', 'TENANT_FROZEN', 'ROLLOUT_CONFLICT', 'MA
  */
 export async function sendPlan (
   send: StreamCall, changes: PlannedChange[], options: SendOptions
-): Promise<Import | Submitted> {
+): Promise<Sent> {
   try {
     return await post(send, changes, options)
   } catch (error) {
+    if (isRejection(error, 'TENANT_FROZEN') && !(options.propose ?? options.isRevert)) {
+      return await sendAsRevert(send, changes, options, error)
+    }
     // Without `--git`, a caller that may write only a part of the tenant needs no mark.
     if (options.mark?.kind === 'folder' && isAboutMark(error)) return await sendPlan(send, changes, { ...options, mark: undefined })
     if (!(error instanceof RejectedError) || passedCodes.includes(error.code!)) throw error
@@ -58,6 +65,19 @@ export async function sendPlan (
   }
 }
 
+/** @throws the refusal of the freeze, unless the changes only take earlier writes back */
+async function sendAsRevert (
+  send: StreamCall, changes: PlannedChange[], options: SendOptions, refusal: Error
+): Promise<Sent> {
+  const { stages, rollout, ...direct } = options
+  try {
+    return { ...await sendPlan(send, changes, { ...direct, isRevert: true }) as Import, isRevert: true }
+  } catch (error) {
+    // A node of release 0.4.0 names the same field, because it does not know it.
+    throw isRejection(error, 'INVALID_FIELD') && error.problem.field === '/isRevert' ? refusal : error
+  }
+}
+
 function isAboutMark (error: unknown): boolean {
   if (!(error instanceof RejectedError)) return false
   const { status, code, pointer, field } = error.problem
@@ -65,8 +85,9 @@ function isAboutMark (error: unknown): boolean {
 }
 
 async function post (send: StreamCall, changes: PlannedChange[], options: SendOptions): Promise<Import | Submitted> {
-  const { dryRun, message, commit, mark } = options
-  const content = jsonWith({ message, dryRun, commit, mark: mark && splitContent(mark) }, { changes: `[${changes.map(requestText).join()}]` })
+  const { dryRun, message, commit, mark, isRevert } = options
+  const fields = { message, dryRun, commit, mark: mark && splitContent(mark), isRevert }
+  const content = jsonWith(fields, { changes: `[${changes.map(requestText).join()}]` })
   const text = await postWrite(send, '/imports', content, options)
     .catch(explainOldNode('atomic imports')).catch(explainMissingRings)
   return JSON.parse(text.toString()) as Import | Submitted

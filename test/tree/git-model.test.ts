@@ -1,6 +1,6 @@
 /*
  * Commits, reverts, repeated and simultaneous jobs, emergency writes, undos and aborts, with a real repository and a
- * real node. The model knows no hashes: it remembers what people have done to each key.
+ * real node. The model knows no hashes: it remembers what people have done to each key, and predicts each job.
  */
 import assert from 'node:assert/strict'
 import t, { type Test } from 'tap'
@@ -19,6 +19,14 @@ const isProtected = (key: string): boolean => key.startsWith('prod/')
 
 type Values = Record<string, number | undefined>
 
+const tenantOf = (key: string): string => key.split('/')[0]!
+
+interface Write {
+  isAborted: boolean
+  /** One job must fail if it leaves out a key of this write. */
+  isUnreported: boolean
+}
+
 /** The situations that have occurred in any run. */
 const seen = new Set<string>()
 
@@ -34,6 +42,8 @@ class Run {
   readonly #repairs = new Map<string, 'taken back' | 'emergency'>()
   /** The commit whose job has last written or submitted a key. */
   readonly #writers = new Map<string, number>()
+  /** The last write of a job to each key. */
+  readonly #writes = new Map<string, Write>()
   #rollout: { id: number, values: Values } | null = null
   #undoable: { revision: number, before: Values } | null = null
   #lastValue = 0
@@ -49,7 +59,7 @@ class Run {
   async begin (): Promise<void> {
     Object.assign(this.#live, Object.fromEntries(keys.map((key) => [key, ++this.#lastValue])))
     this.#commit({ ...this.#live })
-    for (const key of keys) this.#writers.set(key, 0)
+    this.#accept(0, [], keys, false)
     this.#expect(await this.#start(0, ['--force']).ended, 0, [])
     await this.#fleet.add(2, 'prod', { name: 'web' })
     await node.put(`${this.#path('prod')}/protection`, { stages: [{ ring: '50%', seconds: 3600 }] })
@@ -59,7 +69,8 @@ class Run {
     const random = this.#random
     const hasRollout = Number(this.#rollout !== null)
     const isCurrent = this.#accepted === this.#commits.length - 1
-    const mayRace = Number(this.#rollout === null && isCurrent && this.#plainKeys.length > 0)
+    const isQuiet = this.#rollout === null && this.#reportedFor([]).length === 0
+    const mayRace = Number(isQuiet && isCurrent && this.#plainKeys.length > 0)
     await random.weighted<() => Promise<unknown>>([
       [8, () => this.#job(this.#commitChange(random.shuffled(keys).slice(0, random.between(1, 2)), true))],
       [3, () => this.#job(this.#commit(this.#commits.at(-2)?.values ?? this.#commits[0]!.values))],
@@ -79,7 +90,7 @@ class Run {
   }
 
   get #plainKeys (): string[] {
-    return keys.filter((key) => !isProtected(key) && this.#repairs.get(key) !== 'emergency')
+    return keys.filter((key) => !isProtected(key) && !this.#repairs.has(key))
   }
 
   #path (tenant: string): string {
@@ -126,17 +137,20 @@ class Run {
     }
     const { values } = this.#commits[commit]!
     const changed = this.#changedIn(commit).concat(overwritten)
+    const siblings = this.#takenBackWith(changed).filter((key) => !changed.includes(key))
+    const offered = siblings.filter((key) => this.#writes.get(key)!.isAborted)
     const conflicts = changed.filter((key) => this.#repairs.get(key) === 'emergency' && !overwritten.includes(key))
+      .concat(siblings.filter((key) => !offered.includes(key)))
     if (conflicts.length > 0) {
       seen.add('conflict')
       this.#expect(await job.ended, 1, conflicts.map((key) => `--overwrite ${this.#fleet.tenant}/${key}`))
-      if (this.#random.percent(70)) await this.#job(commit, conflicts)
+      if (this.#random.percent(70)) await this.#job(commit, [...overwritten, ...conflicts])
       return
     }
     const rolling = Object.keys(this.#rollout?.values ?? {})
     const aborts = rolling.some((key) => changed.includes(key))
     const differs = (key: string): boolean => values[key] !== this.#live[key]
-    if (!aborts && rolling.length > 0 && changed.some(differs)) {
+    if (!aborts && rolling.length > 0 && [...changed, ...offered].some(differs)) {
       seen.add('waiting job')
       await waitFor(() => job.output.stderr.includes('waits for its end'), 'the wait of the job', 120)
       await this.#endRollout()
@@ -144,8 +158,11 @@ class Run {
     const result = await job.ended
     const joins = !aborts && this.#rollout !== null
     const written = keys.filter(differs)
-      .filter((key) => changed.includes(key) || (rolling.includes(key) && (aborts || joins)))
-    this.#accept(commit, changed, written)
+      .filter((key) => changed.includes(key) || offered.includes(key) || (rolling.includes(key) && (aborts || joins)))
+    const reported = this.#reportedFor(changed)
+    const isMixed = !joins && written.some(isProtected) && commit > this.#accepted + 1
+    this.#accept(commit, [...changed, ...offered], written, isMixed)
+    for (const key of reported) this.#writes.get(key)!.isUnreported = false
     if (aborts) seen.add('abort by a job')
     if (joins) seen.add('joined rollout')
     else await this.#write(written, values, result)
@@ -153,20 +170,44 @@ class Run {
     const isOwn = left.some((key) => this.#writers.get(key) === commit)
     for (const key of left) seen.add(`kept: ${this.#repairs.get(key)}`)
     if (isOwn) seen.add('repeated job of a repaired commit')
-    this.#expect(result, Number(isOwn), left.map((key) => `: ${this.#fleet.tenant}/${key}`))
+    this.#expect(result, Number(isOwn || reported.length > 0), left.map((key) => `: ${this.#fleet.tenant}/${key}`))
+  }
+
+  /** Returns the keys that were taken back, and that have the tenant and the write of a repaired key in a list. */
+  #takenBackWith (changed: string[]): string[] {
+    const belongsTo = (key: string, other: string): boolean => (
+      this.#repairs.has(other) && tenantOf(other) === tenantOf(key) &&
+      this.#writes.get(other) === this.#writes.get(key))
+    return keys.filter((key) => this.#repairs.get(key) === 'taken back')
+      .filter((key) => changed.some((other) => belongsTo(key, other)))
+  }
+
+  /** Returns the keys for which a job fails, although Git has changed nothing in their part of the write. */
+  #reportedFor (changed: string[]): string[] {
+    const corrected = this.#takenBackWith(changed)
+    const writes = corrected.map((key) => this.#writes.get(key))
+    return keys.filter((key) => this.#repairs.get(key) === 'taken back' && !corrected.includes(key))
+      .filter((key) => this.#writes.get(key)!.isUnreported || writes.includes(this.#writes.get(key)))
   }
 
   #changedIn (commit: number): string[] {
     return keys.filter((key) => this.#commits[commit]!.values[key] !== this.#commits[this.#accepted]!.values[key])
   }
 
-  #accept (commit: number, changed: string[], written: string[]): void {
+  #accept (commit: number, changed: string[], written: string[], isMixed: boolean): void {
+    const isUnwritten = (key: string): boolean => this.#repairs.has(key) || key in (this.#rollout?.values ?? {})
+    const isContinued = written.some((key) => isUnwritten(key) && this.#writes.get(key)?.isUnreported)
+    const write = { isAborted: false, isUnreported: isMixed || isContinued }
     this.#accepted = commit
     for (const key of changed) {
       this.#repairs.delete(key)
       this.#writers.delete(key)
+      this.#writes.delete(key)
     }
-    for (const key of written) this.#writers.set(key, commit)
+    for (const key of written) {
+      this.#writers.set(key, commit)
+      this.#writes.set(key, write)
+    }
     if (changed.length > 0) this.#undoable = null
   }
 
@@ -194,7 +235,7 @@ class Run {
     this.#expect(newer!, 0, [])
     for (const commit of commits.slice(older!.code!)) {
       const changed = this.#changedIn(commit)
-      this.#accept(commit, changed, changed)
+      this.#accept(commit, changed, changed, false)
       for (const key of changed) this.#live[key] = this.#commits[commit]!.values[key]
     }
   }
@@ -235,7 +276,10 @@ class Run {
   }
 
   #takeRolloutBack (): void {
-    for (const key of Object.keys(this.#rollout!.values)) this.#repairs.set(key, 'taken back')
+    for (const key of Object.keys(this.#rollout!.values)) {
+      this.#repairs.set(key, 'taken back')
+      this.#writes.get(key)!.isAborted = true
+    }
     this.#rollout = null
   }
 }

@@ -92,8 +92,9 @@ t.test('does not delete a collection with a key that Git has not seen, or create
   t.equal((await cw(['undo', String(revision), '--yes'])).code, 0)
   const next = repository.commit({ 'new.json': '{"x":2,"y":1}' })
   matches(t, await job(next, '--delete'), { code: 1, stderr: containing(`Changed on both sides: ${tenant}/new/\n`) })
-  t.equal((await job(next, `--delete --overwrite ${tenant}/new/`)).code, 0)
-  t.strictSame([await read('y', 'new'), await read('fix', 'old')], [1, true])
+  matches(t, await job(next, `--delete --overwrite ${tenant}/new/`), { code: 1, stderr: containing(`add: --overwrite ${tenant}/old\n`) })
+  t.equal((await job(next, `--delete --overwrite ${tenant}/new/ --overwrite ${tenant}/old`)).code, 0)
+  t.strictSame([await read('y', 'new'), await read('fix', 'old')], [1, undefined])
 })
 
 t.test('keeps a schema that was changed outside Git', async (t) => {

@@ -1,8 +1,7 @@
 import { stderr, stdout } from 'node:process'
 import { InvalidArgumentError, Option, type Command } from 'commander'
-import { count, shortList } from '../../../lib/amounts.ts'
-import type { Caller, Import, Submitted } from '../../../presentation/responses.ts'
-import { escapeLine } from '../../../lib/escape-controls.ts'
+import { count } from '../../../lib/amounts.ts'
+import type { Caller, Import } from '../../../presentation/responses.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { validateMessage } from '../../../model/names.ts'
 import { isRolling } from '../../../model/proposal-record.ts'
@@ -12,17 +11,17 @@ import { addNodeOptions } from '../../options/node-options.ts'
 import { printFindings } from '../../sealing/check-values.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { isTemporary } from '../../terminal/expiry.ts'
-import { printWarning } from '../../terminal/print-warning.ts'
-import { shortId } from '../../tree/commit-order.ts'
-import { subjectOf } from '../../tree/describe-plan.ts'
+import { printedWarnings, printWarning } from '../../terminal/print-warning.ts'
 import { keyOf } from '../../../formats/mark/item.ts'
-import { assertInEffect } from './held.ts'
+import { assertComplete } from './assert-complete.ts'
 import {
   abortContradicting, covers, describePending, isContradicting, overlaps, overtakenError,
 } from './other-writers.ts'
+import { deferredText } from './partial.ts'
 import type { Pending } from './pending.ts'
-import { isRemoval, type Plan } from '../../tree/plan.ts'
-import { checkPrepared, prepare, prepareAgain, type Prepared, type PrepareOptions } from './prepare.ts'
+import { deferredChangesOf, isRemoval, type Plan } from '../../tree/plan.ts'
+import { checkPrepared, prepare, prepareAgain, type PrepareOptions } from './prepare.ts'
+import type { Prepared } from './prepared.ts'
 import { differs, linesOf, outcomeOf, report, textOf, type ReportOptions } from './report.ts'
 import { announce, record, sendPrepared } from './send-prepared.ts'
 import { OutdatedPlanError } from '../../tree/send-plan.ts'
@@ -49,6 +48,10 @@ interface Job {
   isShown: boolean
   /** The ids of the rollouts because of which the node has refused the plan. */
   conflicts: Set<number>
+  /** True after the first write of `--partial`. The job then only waits for the rollouts of others. */
+  hasWritten: boolean
+  /** Those about the folder and its commit. */
+  warnings: string[]
 }
 
 /** Returns the error of an attempt if it is still true for the next plan. Otherwise, the command continues. */
@@ -65,13 +68,15 @@ export default function apply (command: Command): void {
     .argument('<path>', 'A folder, such as one from `changewell export --tree`')
     .argument('<tenant>', 'The tenant of the folder, such as acme')
     .addOption(new Option('--check', 'Like --dry-run, but exit with code 1 if the cluster differs, also if it only has more data')
-      .conflicts(['dryRun', 'plan', 'wait', 'propose', 'stages']))
+      .conflicts(['dryRun', 'plan', 'partial', 'wait', 'propose', 'stages']))
     .option('-n, --dry-run', 'Print the changes and their plan, and check that the cluster would accept them')
     .option('--plan <plan>', 'Make exactly the changes of an earlier dry run, or fail. Does not ask for confirmation.')
     .option('--delete', 'Also delete the tenants, collections, keys, schemas and sharing that only the cluster has')
     .option('--git', 'Record the commit of the folder, and write only what Git has changed since the last one. ' +
       'Keeps other changes, such as an undo. Fails for an older commit, and if both sides have changed a key.')
     .option('--overwrite <name>', 'With --git, let the folder win in this tenant, collection or key. Can be repeated.', addName)
+    .option('--partial', 'If some tenants cannot be written, write the others, and then fail. ' +
+      'A default stays with the changes of the same commit in the tenants that inherit it.')
     .option('--allow-older', 'With --git, apply a commit although the tenant has a newer one')
     .option('--force', 'Accept a folder that names another tenant. With --delete, also one that is empty or lacks more than half of the data.')
     .option('--yes', 'Do not ask for confirmation before deletions')
@@ -90,7 +95,7 @@ Examples:
   changewell export acme config --tree
   changewell apply config acme --check
   changewell apply config acme --delete --dry-run --format markdown
-  changewell apply config acme --git --delete --yes --wait 60s
+  changewell apply config acme --git --partial --delete --yes --wait 60s
   changewell apply config acme --git --overwrite acme/production/web/workers
   changewell apply config acme --stages 5%:10m,25%:30m --dry-run
   changewell apply config/staging acme/staging
@@ -115,19 +120,45 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
   }
   const send = await openStreamCall(options.url)
   const prepared = await prepare(send, path, tenant, options)
+  const warnings = printedWarnings()
+  const job: Job = {
+    send, options, confirmedId: null, isShown: false, conflicts: new Set(), hasWritten: false, warnings,
+  }
   printWarningsForPipe(prepared)
-  if (options.check ?? options.dryRun) return await preview(send, prepared, options)
+  if (options.check ?? options.dryRun) return await preview(job, prepared)
   // `sendWrite` would check this only after the question and the abort of other rollouts.
   await assertCanWait(options, prepared.folder.top)
-  const job: Job = { send, options, confirmedId: null, isShown: false, conflicts: new Set() }
-  let last = await clearAndConverge(job, prepared)
-  while (last === null) {
-    const next = await prepareAgain(send, prepared, options)
-    await checkPrepared(next, options)
-    printWarningsForPipe(next)
-    last = await clearAndConverge(job, next)
-  }
-  assertComplete(last, options)
+  const last = await catchUp(job, await writeUntilCurrent(job, prepared))
+  await assertComplete(callOf(send), last, options)
+}
+
+/** Returns the last plan. */
+async function writeUntilCurrent (job: Job, prepared: Prepared): Promise<Prepared> {
+  const last = await clearAndConverge(job, prepared)
+  if (last !== null) return last
+  return await checkAndWrite(job, await prepareAgain(job.send, prepared, job.options))
+}
+
+async function checkAndWrite (job: Job, prepared: Prepared): Promise<Prepared> {
+  await checkPrepared(prepared, job.options)
+  printWarningsForPipe(prepared)
+  return await writeUntilCurrent(job, prepared)
+}
+
+/** After a write of `--partial`, continues with the units whose obstacles have ended. Returns the last plan. */
+async function catchUp (job: Job, written: Prepared): Promise<Prepared> {
+  const { changes, deferred } = written.plan
+  if (changes.length === 0 || deferred.length === 0 || job.options.plan !== undefined) return written
+  const next = await prepareAgain(job.send, written, job.options).catch((error: unknown) => {
+    if (!(error instanceof ExplainedError)) throw error
+    printWarning(`for the remaining tenants, ${error.message}`)
+    return written
+  })
+  const stillDeferred = new Set(deferredChangesOf(next.plan).map(keyOf))
+  if (deferredChangesOf(written.plan).every((change) => stillDeferred.has(keyOf(change)))) return written
+  stderr.write('This command now continues with the remaining tenants.\n')
+  job.hasWritten = true
+  return await catchUp(job, await checkAndWrite(job, next))
 }
 
 /** The plan also has the warnings, but it can go to a file. */
@@ -154,26 +185,16 @@ async function clearAndConverge (job: Job, prepared: Prepared): Promise<Prepared
 
 /** Asks once for each plan with deletions. */
 async function confirmDeletions (job: Job, prepared: Prepared): Promise<void> {
-  const { send, options } = job
+  const { options } = job
   const { folder, plan, pending } = prepared
   const removals = plan.changes.filter(isRemoval).length
   job.isShown = removals > 0 && !options.yes && !options.propose && options.plan === undefined
   if (!job.isShown || job.confirmedId === plan.id) return
-  const checked = await check(send, prepared, options)
+  const checked = await check(job, prepared)
   stderr.write(textOf(prepared) + linesOf(describePending(pending.filter(isRolling), plan)))
   printStaging(checked)
   await confirm(`Make ${count(plan.changes.length, 'change')} with ${count(removals, 'deletion')} in ${folder.top}?`, 'the deletions')
   job.confirmedId = plan.id
-}
-
-/** @throws ExplainedError if the last plan has left out changes that the folder needs */
-function assertComplete (last: Prepared, options: Options): void {
-  const { blocked, held } = last.plan
-  if (last.checkout !== null && !options.allowOlder) assertInEffect(held, shortId(last.checkout.id))
-  if (blocked.length === 0) return
-  const names = escapeLine(shortList(blocked.map(subjectOf)))
-  throw new ExplainedError(`temporary values block ${count(blocked.length, 'change')}: ${names}. ` +
-    'When they end, values return that differ from the folder. Run the command again then, or undo their writes first.')
 }
 
 /**
@@ -198,29 +219,35 @@ async function abortable (send: StreamCall, prepared: Prepared, options: Options
   return all.filter(({ author }) => author === identity)
 }
 
-async function preview (send: StreamCall, prepared: Prepared, options: Options): Promise<void> {
+async function preview (job: Job, prepared: Prepared): Promise<void> {
+  const { options, warnings } = job
   let freeze: Error | undefined
-  const checked = await check(send, prepared, options).catch((error: unknown) => {
+  const checked = await check(job, prepared).catch((error: unknown) => {
     if (!isRejection(error, 'TENANT_FROZEN')) throw error
     freeze = error
     return null
   })
-  stdout.write(report(prepared, checked, options))
+  stdout.write(report(prepared, checked, options, warnings))
   if (options.format !== 'markdown') printStaging(checked)
   if (freeze !== undefined && !options.check) throw freeze
   if (freeze !== undefined) printWarning(freeze.message)
   if (options.check && differs(prepared)) process.exitCode = 1
+  // The changes that already wait are not the fault of this commit.
+  const refused = prepared.plan.deferred.filter(({ cause, changes }) => (
+    cause !== 'rollout' && changes.some((change) => prepared.merge.isNew(change))))
+  if (refused.length > 0) throw new ExplainedError(deferredText(refused))
 }
 
 /** Asks whether the cluster would accept the plan. Returns null without changes, and if it must wait for a rollout. */
-async function check (send: StreamCall, prepared: Prepared, options: Options): Promise<Import | null> {
+async function check (job: Job, prepared: Prepared): Promise<Import | null> {
+  const { send, options } = job
   if (prepared.plan.changes.length === 0) return null
   try {
     let checked: Import | null = null
     const preview = async (mode: WriteMode): Promise<void> => {
       checked = await sendPrepared(send, prepared, { ...options, ...mode }, true) as Import
     }
-    const plan = { ...planWrite({ send, options, isShown: false }, prepared), preview }
+    const plan = { ...planWrite(job, prepared), preview }
     await sendWrite(plan, { ...options, dryRun: true })
     return checked
   } catch (error) {
@@ -254,7 +281,7 @@ async function attempt (job: Job, prepared: Prepared): Promise<Setback | null> {
   const { plan } = prepared
   // An emergency write aborts these rollouts.
   const pending = options.emergency === undefined ? prepared.pending : []
-  const same = pending.find((each) => covers(each, plan))
+  const same = job.hasWritten ? undefined : pending.find((each) => covers(each, plan))
   const first = pending.find((each) => isRolling(each)
     ? overlaps(each, plan) || conflicts.has(each.id)
     : each.isWatched && each.agreed.size > 0 && options.wait !== undefined)
@@ -305,18 +332,19 @@ function unlessMade (agreed: Set<string>, error: Error, isOwn: boolean): Setback
 }
 
 /** The same request makes a direct write and a submission. */
-function planWrite ({ send, options, isShown }: Pick<Job, 'send' | 'options' | 'isShown'>, prepared: Prepared): WritePlan {
+function planWrite ({ send, options, isShown, warnings }: Job, prepared: Prepared): WritePlan {
   async function write (mode: WriteMode): Promise<Outcome> {
-    const written: Import | Submitted | null = prepared.plan.changes.length === 0
+    const written = prepared.plan.changes.length === 0
       ? await record(send, prepared)
       : await sendPrepared(send, prepared, { ...options, ...mode }, false)
     if (isSubmitted(written)) {
       if (!isShown) stderr.write(textOf(prepared))
       return { type: 'submitted', submitted: written }
     }
+    if (written?.isRevert) stderr.write('The write only takes earlier ones back, so it has passed the freeze like an undo.\n')
     const isBrief = isShown && !options.json && options.format === 'text'
     const output = options.json ? stdout : outputOf(options)
-    output.write(isBrief ? `${outcomeOf(prepared, written, options)}\n` : report(prepared, written, options))
+    output.write(isBrief ? `${outcomeOf(prepared, written, options)}\n` : report(prepared, written, options, warnings))
     const listUnchanged = async (): Promise<UnchangedValue[]> => listCommon(prepared)
     return { type: 'applied', write: { tenant: prepared.folder.top, ...written, listUnchanged } }
   }

@@ -1,5 +1,5 @@
 /* Explains the changes that `apply --git` leaves out. */
-import { count } from '../../../lib/amounts.ts'
+import { count, shortList } from '../../../lib/amounts.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { shellWord } from '../../../lib/shell-word.ts'
@@ -10,7 +10,7 @@ import { keyPath } from '../../api/paths.ts'
 import { changesText, heldLines, listedHeld, subjectOf } from '../../tree/describe-plan.ts'
 import { keyOf } from '../../../formats/mark/item.ts'
 import { containersOf } from '../../tree/items.ts'
-import type { HeldChange } from '../../tree/plan.ts'
+import { isConflict, type HeldChange, type PlannedChange } from '../../tree/plan.ts'
 
 /** Adds the last write to the changes of keys that a plan lists. */
 export async function addAuthors (call: Call, held: HeldChange[]): Promise<void> {
@@ -25,25 +25,44 @@ export async function addAuthors (call: Call, held: HeldChange[]): Promise<void>
   }))
 }
 
-/** @throws ExplainedError if Git and the cluster have changed the same item */
+/** @throws ExplainedError if a person must choose between Git and the cluster */
 export function assertNoConflicts (held: HeldChange[]): void {
-  const conflicts = held.filter(({ reason }) => reason === 'conflict')
-  if (conflicts.length === 0) return
-  throw new ExplainedError([
-    'nothing was written, because the folder and the cluster have both changed since the last commit was applied.',
+  const conflicts = held.filter(isConflict)
+  if (conflicts.length > 0) throw new ExplainedError(conflictText(conflicts))
+}
+
+export function conflictText (conflicts: HeldChange[]): string {
+  const fact = conflicts.some(({ reason }) => reason === 'conflict')
+    ? 'the folder and the cluster have both changed since the last commit was applied.'
+    : 'Git has changed a part of a write that was undone. Keys that were written together stay together.'
+  return [
+    `nothing was written, because ${fact}`,
     ...heldLines(conflicts).map(escapeLine),
     `The folder would make these changes:\n${changesText(listedHeld(conflicts).map(({ change }) => change)).trimEnd()}`,
     'To keep the state of the cluster, put its values into the files, and commit them.',
     `To write the state of the folder, add: ${overwriteOptions(conflicts)}`,
-  ].join('\n'))
+  ].join('\n')
 }
 
-/** @throws ExplainedError if the job of a commit runs again, and the cluster no longer has its changes */
-export function assertInEffect (held: HeldChange[], commit: string): void {
-  const own = held.filter((each) => each.commit === commit)
-  if (own.length === 0) return
-  throw new ExplainedError(`commit ${commit} is not in effect, because the cluster has taken back or replaced ${count(own.length, 'change')}. ` +
-    `Revert or correct it in Git. To write it again, add: ${overwriteOptions(own)}`)
+export function blockedText (blocked: PlannedChange[]): string {
+  return `temporary values block ${count(blocked.length, 'change')}: ${escapeLine(shortList(blocked.map(subjectOf)))}. ` +
+    'When they end, values return that differ from the folder. Run the command again then, or undo their writes first.'
+}
+
+/** For the changes with the decision `report`. */
+export function droppedText (dropped: HeldChange[]): string {
+  return [
+    'earlier changes are not in effect. They were taken back together with others, so their authors may not know it. ' +
+      'Only this job fails for them.',
+    ...heldLines(dropped).map(escapeLine),
+    `To write them again, add: ${overwriteOptions(dropped)}`,
+  ].join('\n')
+}
+
+/** For the job of a commit that runs again, when the cluster no longer has its changes. */
+export function notInEffectText (own: HeldChange[], commit: string): string {
+  return `commit ${commit} is not in effect, because the cluster has taken back or replaced ${count(own.length, 'change')}. ` +
+    `Revert or correct it in Git. To write it again, add: ${overwriteOptions(own)}`
 }
 
 function overwriteOptions (held: HeldChange[]): string {

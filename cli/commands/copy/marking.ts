@@ -1,4 +1,5 @@
 /* Connects `apply` with the mark of its tenant. */
+import { emptyState, encodeState, type MarkState } from '../../../formats/mark/state.ts'
 import { bytesText } from '../../../lib/amounts.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { markLimits, splitContent, type MarkChange, type MarkName } from '../../../model/mark.ts'
@@ -6,9 +7,9 @@ import { nullIfRefused, RejectedError, type Call } from '../../api/call.ts'
 import { explainOldNode } from '../../api/old-node.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import type { Checkout } from '../../tree/checkout.ts'
-import { orderOf, shortId, withCheckout } from '../../tree/commit-order.ts'
-import { emptyState, encodeState, type MarkEntry, type MarkState } from '../../../formats/mark/state.ts'
+import { orderOf, shortId, skipsCommits, withCheckout } from '../../tree/commit-order.ts'
 import { decodeState, markPath, readMark, type StoredMark } from '../../tree/mark.ts'
+import type { MergeState } from '../../tree/merge.ts'
 
 export interface MarkOptions {
   git?: true
@@ -23,6 +24,8 @@ export interface MarkOptions {
 export interface Marking extends MarkName, Omit<StoredMark, 'kind'>, MarkState {
   /** True if a command that changes nothing succeeds without the role `write`, and without a free disk. */
   isOptional: boolean
+  /** See `skipsCommits`. */
+  skipsCommits: boolean
 }
 
 /** @returns null if the command works without a mark, as with earlier releases */
@@ -40,11 +43,15 @@ export function markingOf (stored: StoredMark, top: string, checkout: Checkout |
     if (checkout !== null && !options.overwrite?.includes(top)) throw error
   }
   const isOptional = checkout === null || options.propose === true
-  const marking = { ...stored, ...state, tenant: top, isOptional }
+  const marking = { ...stored, ...state, tenant: top, isOptional, skipsCommits: false }
   if (checkout === null) return marking
   const order = orderOf(checkout, marking.commits)
   const [own, other] = [checkout.id, order.other ?? ''].map(shortId)
   if (order.result === 'diverged') printWarning(`commit ${own} does not contain ${other}, which ${top} has. The plan takes back what it lacks.`)
+  if (order.result === 'later' && options.dryRun) {
+    printWarning(`the clone does not show that commit ${own} contains ${other}, which ${top} has. If the branch is behind, ` +
+      'this plan takes back what it lacks. Merge the target branch first, or fetch more history.')
+  }
   if (order.result === 'older' || order.result === 'unknown') {
     const fault = order.result === 'older'
       ? `${top} already has commit ${other}, which is newer than ${own}.`
@@ -52,7 +59,8 @@ export function markingOf (stored: StoredMark, top: string, checkout: Checkout |
     if (options.allowOlder ?? options.dryRun ?? options.check) printWarning(fault)
     else throw new ExplainedError(`nothing was written, because ${fault} To take the newer commits back, add --allow-older.`)
   }
-  return { ...marking, commits: withCheckout(checkout, marking.commits, order) }
+  const commits = withCheckout(checkout, marking.commits, order)
+  return { ...marking, commits, skipsCommits: skipsCommits(checkout, marking.commits) }
 }
 
 /**
@@ -60,9 +68,9 @@ export function markingOf (stored: StoredMark, top: string, checkout: Checkout |
  *
  * @throws ExplainedError if the mark of `--git` is too large
  */
-export function markChangeOf (marking: Marking, entries: Map<string, MarkEntry> | null): MarkChange {
+export function markChangeOf (marking: Marking, state: MergeState): MarkChange {
   const { tenant, kind, version } = marking
-  const content = encodeState({ ...marking, entries })
+  const content = encodeState({ ...state, commits: marking.commits })
   if (content.length <= markLimits.contentBytes) return { tenant, kind, ifVersion: version, content }
   if (kind === 'folder') return { tenant, kind, ifVersion: version, content: '' }
   throw new ExplainedError(`nothing was written, because the folder has too many keys for --git: its mark would have ${bytesText(content.length)}, ` +
@@ -70,8 +78,8 @@ export function markChangeOf (marking: Marking, entries: Map<string, MarkEntry> 
 }
 
 /** Replaces the mark without a write of data, and updates `marking`. */
-export async function storeMark (call: Call, marking: Marking, entries: Map<string, MarkEntry> | null): Promise<void> {
-  const change = markChangeOf(marking, entries)
+export async function storeMark (call: Call, marking: Marking, state: MergeState): Promise<void> {
+  const change = markChangeOf(marking, state)
   const { ifVersion, content } = change
   if (content === marking.content) return
   try {
@@ -79,5 +87,18 @@ export async function storeMark (call: Call, marking: Marking, entries: Map<stri
     Object.assign(marking, { version: ifVersion + 1, content })
   } catch (error) {
     if (!marking.isOptional || !(error instanceof RejectedError) || error.code === 'MARK_CHANGED') throw error
+  }
+}
+
+/** Records that a job has failed for some writes. If that is not possible, the next job also fails for them. */
+export async function recordReport (call: Call, { tenant }: MarkName, writeIds: string[]): Promise<void> {
+  try {
+    const stored = await readMark(call, { tenant, kind: 'git' })
+    const state = decodeState(stored.content ?? '', tenant)
+    const unreported = state.unreported.filter((id) => !writeIds.includes(id))
+    const marking = { ...stored, ...state, tenant, isOptional: true, skipsCommits: false }
+    await storeMark(call, marking, { ...state, unreported })
+  } catch (error) {
+    if (!(error instanceof ExplainedError)) throw error
   }
 }

@@ -9,7 +9,7 @@ import { renderChange } from '../../api/change.ts'
 import { subjectOf } from '../../tree/describe-plan.ts'
 import { keyOf } from '../../../formats/mark/item.ts'
 import type { Pending } from './pending.ts'
-import type { Plan, PlannedChange } from '../../tree/plan.ts'
+import { deferredChangesOf, type Plan, type PlannedChange } from '../../tree/plan.ts'
 
 export function isContradicting (pending: Pending): boolean {
   return isRolling(pending) && pending.contradicted.length > 0
@@ -21,7 +21,7 @@ export function covers (pending: Pending, { changes }: Plan): boolean {
 }
 
 /** Returns true if a rollout or a proposal makes a change of a plan. */
-export function overlaps ({ agreed }: Pick<Pending, 'agreed'>, { changes }: Plan): boolean {
+export function overlaps ({ agreed }: Pick<Pending, 'agreed'>, { changes }: Pick<Plan, 'changes'>): boolean {
   return changes.some((change) => agreed.has(keyOf(change)))
 }
 
@@ -60,7 +60,7 @@ export async function abortContradicting (call: Call, all: Pending[]): Promise<b
  */
 export function overtakenError (earlier: Plan, later: Plan, all: Pending[]): Error | null {
   const textOf = ({ ifSchemas, before, ...change }: PlannedChange): string => `${renderChange(change)}${before?.toString()}`
-  const known = new Set(earlier.changes.map(textOf))
+  const known = new Set(earlier.changes.concat(deferredChangesOf(earlier)).map(textOf))
   const changed = later.changes.filter((change) => !known.has(textOf(change))).map(subjectOf)
   const advice = 'If the folder is still the newest one, run the command again.'
   if (changed.length > 0) {

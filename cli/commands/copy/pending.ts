@@ -61,15 +61,14 @@ export async function listPending (send: StreamCall, tenant: string): Promise<Pr
 export async function comparePending (
   send: StreamCall, summary: ProposalSummary, folder: Folder, deletes: boolean, isLeftAlone: (change: Change) => boolean
 ): Promise<Pending> {
-  const text = await buffer((await send('GET', `/proposals/${summary.id}`)).body)
-  const changes = parseWithChanges<ProposalDetails<RawJson>>(text).changes.map(changeOf)
+  const { changes } = await readChangesOf(send, summary.id)
   const pending: Pending = { ...summary, agreed: new Set(), contradicted: [], touched: new Set() }
   // The last change of a key counts.
   for (const [key, change] of new Map(changes.map((change) => [keyOf(change), change]))) {
     if (!isWithin(change.tenant, folder.top) || folder.unmanaged.covers(change.tenant, change.collection)) continue
     const wanted = contentIn(folder.tree, change)
     if (isTemporary(change) || (wanted === undefined && !deletes)) continue
-    const result = isRemoval(change) ? undefined : change.data ?? change.schema ?? present
+    const result = resultOf(change)
     const isAgreed = wanted && result ? isSameJson(wanted, result) : wanted === result
     if (!isAgreed && isLeftAlone(change)) continue
     if (isAgreed) pending.agreed.add(key)
@@ -77,6 +76,19 @@ export async function comparePending (
     pending.touched.add(key)
   }
   return pending
+}
+
+export async function readChangesOf (
+  send: StreamCall, id: number
+): Promise<Pick<ProposalDetails<RawJson>, 'events'> & { changes: Change[] }> {
+  const text = await buffer((await send('GET', `/proposals/${id}`)).body)
+  const { events, changes } = parseWithChanges<ProposalDetails<RawJson>>(text)
+  return { events, changes: changes.map(changeOf) }
+}
+
+/** Returns the content of an item after its change. */
+export function resultOf (change: Change): Buffer | undefined {
+  return isRemoval(change) ? undefined : change.data ?? change.schema ?? present
 }
 
 function changeOf ({ data, ...names }: ProposalDetails<RawJson>['changes'][number]): Change {

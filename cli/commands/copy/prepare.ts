@@ -1,3 +1,4 @@
+import { emptyState } from '../../../formats/mark/state.ts'
 import { shortList } from '../../../lib/amounts.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
@@ -6,52 +7,44 @@ import { isRolling } from '../../../model/proposal-record.ts'
 import type { ProposalSummary } from '../../../presentation/responses.ts'
 import { callOf, nullIfRefused, type StreamCall } from '../../api/call.ts'
 import type { Change } from '../../api/change.ts'
+import type { SubmitOptions } from '../../api/post-write.ts'
 import { findTenant, throwMissing, unlessMissing } from '../../api/subtree.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
 import { assertNoRefusedValues, checkValues } from '../../sealing/check-values.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { readCheckout, uncommittedDoubt, type Checkout } from '../../tree/checkout.ts'
-import { subjectOf, type CheckedPlan } from '../../tree/describe-plan.ts'
+import { shortId } from '../../tree/commit-order.ts'
+import { subjectOf } from '../../tree/describe-plan.ts'
 import { assertNestable } from '../../tree/assert-nestable.ts'
 import { findDroppedFields } from '../../tree/dropped-fields.ts'
 import { deletionDoubt, ignoredWarnings, placeDoubt } from '../../tree/doubts.ts'
 import type { StoredMark } from '../../tree/mark.ts'
 import { entriesOfGoneTenant, isNamed, Merge } from '../../tree/merge.ts'
+import { findTakenBack } from '../../tree/taken-back.ts'
+import { findAborts } from './find-aborts.ts'
 import { addAuthors, assertNoConflicts } from './held.ts'
-import { fetchMark, markingOf, type Marking, type MarkOptions } from './marking.ts'
+import { fetchMark, markingOf, type MarkOptions } from './marking.ts'
+import { deferObstacles } from './partial.ts'
+import type { Prepared, Source } from './prepared.ts'
 import { comparePending, listPending, type Pending } from './pending.ts'
-import { isRemoval, planChanges, type PlannedChange } from '../../tree/plan.ts'
+import { deferredChangesOf, isRemoval, planChanges, type PlannedChange } from '../../tree/plan.ts'
 import { readFolder, type Folder, type LayoutOptions } from '../../tree/read-folder.ts'
 import { expressionWarning } from '../../tree/spring-repository.ts'
 import { readTree, Tree } from '../../tree/tree.ts'
 import { assertFitsOneWrite } from '../../tree/write-limit.ts'
 
-export interface PrepareOptions extends LayoutOptions, MarkOptions {
+export interface PrepareOptions extends LayoutOptions, MarkOptions, SubmitOptions {
   url: string
   plan?: string
   delete?: true
   force?: true
-}
-
-interface Source {
-  folder: Folder
-  /** Null without `--git`. */
-  checkout: Checkout | null
+  partial?: true
 }
 
 interface ClusterState {
   stored: StoredMark | null
   listed: ProposalSummary[]
   current: Tree
-}
-
-export interface Prepared extends Source {
-  marking: Marking | null
-  merge: Merge
-  /** Includes the unmanaged parts, because they can inherit values. */
-  current: Tree
-  plan: CheckedPlan
-  pending: Pending[]
 }
 
 /** Computes the changes that make a tenant equal to a folder, and rejects those that must not be sent. */
@@ -70,8 +63,9 @@ export async function prepare (
 export async function checkPrepared (prepared: Prepared, options: PrepareOptions): Promise<void> {
   const { folder, plan } = prepared
   printReplaced(prepared)
+  const wanted = [...plan.changes, ...plan.blocked, ...deferredChangesOf(plan)]
   for (const name of options.overwrite ?? []) {
-    if (![...plan.changes, ...plan.blocked].some((change) => isNamed(change, name))) printWarning(`--overwrite ${name} matches no change.`)
+    if (!wanted.some((change) => isNamed(change, name))) printWarning(`--overwrite ${name} matches no change.`)
   }
   for (const warning of ignoredWarnings(folder)) printWarning(warning)
   const expressions = folder.isSpring ? expressionWarning(plan.changes) : null
@@ -147,8 +141,8 @@ async function compare (
   const { folder, checkout } = await sourceFor(top)
   const isGone = current.size === 0 && stored?.content === ''
   const marking = stored && markingOf(isGone ? { ...stored, content: null } : stored, top, checkout, options)
-  const entries = isGone ? entriesOfGoneTenant(folder) : marking?.entries ?? null
-  const merge = new Merge(folder, current, entries, options.overwrite ?? [])
+  const state = isGone ? { ...emptyState(), entries: entriesOfGoneTenant(folder) } : marking ?? emptyState()
+  const merge = new Merge(folder, current, state, shortId(checkout?.id ?? ''), options.overwrite ?? [])
   const deletes = options.delete === true
   const parents = current.size === 0 ? await missingParents(send, top) : []
   const pending: Pending[] = []
@@ -158,13 +152,19 @@ async function compare (
     const isLeftAlone = (change: Change): boolean => hasMark && each.state !== 'open' && merge.isUnchangedInFolder(change)
     pending.push(await comparePending(send, each, folder, deletes || (hasMark && each.state !== 'open'), isLeftAlone))
   }
-  const hold = checkout === null ? undefined : (changes: PlannedChange[]) => merge.hold(changes, rollingKeys(pending))
+  const rolling = rollingKeys(pending)
+  const takenBack = hasMark ? findTakenBack(marking!.entries!, folder, current, rolling) : []
+  const aborts = await findAborts(send, top, takenBack)
+  for (const write of takenBack) merge.decide(write, aborts.get(write) ?? null)
+  const hold = checkout === null ? undefined : (changes: PlannedChange[]) => merge.hold(changes, rolling)
   const plan = planChanges(folder.tree, folder.unmanaged.omitFrom(current), { deletes, parents, hold })
   await addAuthors(callOf(send), plan.held)
-  if (!options.check) assertNoConflicts(plan.held)
+  // A deleted tenant has no other part to write, and its hidden mark must stay for an undo.
+  if (!options.check && (!options.partial || isGone)) assertNoConflicts(plan.held)
   const warnings = plan.changes.length === 0 ? [] : await checkValues(options.url, plan.changes, [{ tenant: top }])
   warnings.push(...await findDroppedFields(send, top, plan.changes, current))
-  return { folder, checkout, marking, merge, current, plan: { ...plan, warnings }, pending }
+  const prepared = { folder, checkout, marking, merge, current, plan: { ...plan, warnings }, pending }
+  return options.partial ? await deferObstacles(send, prepared, options) : prepared
 }
 
 /** A change of such a key stays in the plan, which joins, awaits or aborts the rollout. */

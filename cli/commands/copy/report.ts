@@ -3,11 +3,10 @@ import { count } from '../../../lib/amounts.ts'
 import type { Import } from '../../../presentation/responses.ts'
 import { stagingLines } from '../../terminal/staging.ts'
 import { planJson, planMarkdown, planText, reportedHeld } from '../../tree/describe-plan.ts'
-import { ignoredWarnings } from '../../tree/doubts.ts'
 import { reachOf } from '../../tree/reach.ts'
 import { undoHint } from '../../writes/listed-changes.ts'
 import { describePending, isContradicting } from './other-writers.ts'
-import type { Prepared } from './prepare.ts'
+import type { Prepared } from './prepared.ts'
 
 export interface ReportOptions {
   check?: true
@@ -30,8 +29,11 @@ export function linesOf (lines: string[]): string {
   return lines.map((line) => `${line}\n`).join('')
 }
 
-/** @param result null if there are no changes, or if the node has not accepted the dry run */
-export function report (prepared: Prepared, result: Import | null, options: ReportOptions): string {
+/**
+ * @param result null if there are no changes, or if the node has not accepted the dry run
+ * @param warnings those on standard error, which the readers of a comment do not see
+ */
+export function report (prepared: Prepared, result: Import | null, options: ReportOptions, warnings: string[]): string {
   const { folder, current, plan, pending } = prepared
   const reach = reachOf(plan.changes, current)
   const dryRun = options.check ?? options.dryRun ?? false
@@ -40,7 +42,7 @@ export function report (prepared: Prepared, result: Import | null, options: Repo
     return planJson(plan, reach, { tenant: folder.top, dryRun, ...result, ...others.length > 0 && { pending: others } })
   }
   const description = options.format === 'markdown'
-    ? planMarkdown(plan, reach, [...ignoredWarnings(folder), ...others, ...stagingLines(result?.staging)])
+    ? planMarkdown(plan, reach, [...others, ...stagingLines(result?.staging)], warnings)
     : planText(plan, reach) + linesOf(others)
   const skipped = result?.skippedChecks ?? []
   const note = skipped.length === 0 ? '' : `Not checked, because you cannot make this write: ${skipped.join(', ')}.\n`
@@ -49,10 +51,11 @@ export function report (prepared: Prepared, result: Import | null, options: Repo
 
 /** Contains no names, so it is also valid Markdown. */
 export function outcomeOf (prepared: Prepared, result: Import | null, { check, dryRun }: ReportOptions): string {
-  const { plan: { id, changes, held, blocked }, pending } = prepared
+  const { plan: { id, changes, held, blocked, deferred }, pending } = prepared
   if (check) return differs(prepared) ? 'The cluster differs from the folder.' : 'The cluster is equal to the folder.'
   const isOpposed = pending.some((each) => isContradicting(each) || each.state === 'aborted')
-  if (changes.length === 0) return blocked.length + reportedHeld(held).length > 0 || isOpposed ? 'Nothing was written.' : 'Nothing to do.'
+  const isIncomplete = blocked.length + deferred.length + reportedHeld(held).length > 0
+  if (changes.length === 0) return isIncomplete || isOpposed ? 'Nothing was written.' : 'Nothing to do.'
   if (!dryRun) return `Applied ${count(changes.length, 'change')}. ${undoHint(result!.revision)}`
   return `Nothing was written. To make exactly these changes, replace --dry-run with: --plan ${id}`
 }

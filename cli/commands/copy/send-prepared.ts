@@ -1,30 +1,34 @@
 /* The writes of `apply`. Each one is conditional on the mark, and replaces it. */
-import type { Import, Submitted } from '../../../presentation/responses.ts'
-import { callOf, isRejection, type StreamCall } from '../../api/call.ts'
-import type { SubmitOptions } from '../../api/post-write.ts'
-import { shortId } from '../../tree/commit-order.ts'
 import { keyOf } from '../../../formats/mark/item.ts'
-import type { MarkEntry } from '../../../formats/mark/state.ts'
-import { sendPlan } from '../../tree/send-plan.ts'
+import { callOf, isRejection, type StreamCall } from '../../api/call.ts'
+import { isSubmission, type SubmitOptions } from '../../api/post-write.ts'
+import type { MergeState } from '../../tree/merge.ts'
+import { markAfter, markWithout } from '../../tree/next-mark.ts'
+import { deferredChangesOf } from '../../tree/plan.ts'
+import { sendPlan, type Sent } from '../../tree/send-plan.ts'
 import { markChangeOf, storeMark } from './marking.ts'
 import type { Pending } from './pending.ts'
-import type { Prepared } from './prepare.ts'
+import type { Prepared } from './prepared.ts'
 
-function entriesOf ({ merge, plan, checkout, marking }: Prepared): Map<string, MarkEntry> {
-  return merge.entriesAfter(plan, shortId(checkout?.id ?? ''), marking!.revision)
+function stateOf ({ merge, plan, marking }: Prepared, isRollout = false): MergeState {
+  const hasWaited = plan.changes.some((change) => {
+    const [, commit] = marking!.waiting.get(keyOf(change)) ?? []
+    return commit !== undefined && commit !== merge.commit
+  })
+  return markAfter(merge, plan, marking!.revision, isRollout && (marking!.skipsCommits || hasWaited))
 }
 
 /** Replaces the mark if the command itself writes nothing. */
 export async function record (send: StreamCall, prepared: Prepared): Promise<null> {
-  if (prepared.marking !== null) await storeMark(callOf(send), prepared.marking, entriesOf(prepared))
+  if (prepared.marking !== null) await storeMark(callOf(send), prepared.marking, stateOf(prepared))
   return null
 }
 
 export function sendPrepared (
   send: StreamCall, prepared: Prepared, options: SubmitOptions & { message?: string }, dryRun: boolean
-): Promise<Import | Submitted> {
+): Promise<Sent> {
   const { folder, plan, checkout, marking } = prepared
-  const mark = dryRun || marking === null ? undefined : markChangeOf(marking, entriesOf(prepared))
+  const mark = dryRun || marking === null ? undefined : markChangeOf(marking, stateOf(prepared, isSubmission(options)))
   const commit = checkout === null ? undefined : { id: checkout.id, url: checkout.url }
   const message = options.message ?? checkout?.subject
   return sendPlan(send, plan.changes, { ...options, message, folder, dryRun, commit, mark })
@@ -38,9 +42,10 @@ export async function announce (
   send: StreamCall, { checkout, marking, merge, plan }: Prepared, opposed: Pending[]
 ): Promise<boolean> {
   if (checkout === null || opposed.length === 0) return true
-  const wanted = plan.changes.filter((change) => opposed.some(({ touched }) => touched.has(keyOf(change))))
+  const wanted = plan.changes.concat(deferredChangesOf(plan))
+    .filter((change) => opposed.some(({ touched }) => touched.has(keyOf(change))))
   try {
-    await storeMark(callOf(send), marking!, merge.entriesWithout(wanted))
+    await storeMark(callOf(send), marking!, markWithout(merge, wanted))
     return true
   } catch (error) {
     if (isRejection(error, 'MARK_CHANGED')) return false
