@@ -66,7 +66,7 @@ const dependent = {
   'test/support': ['requirements'],
   'test/tls': ['faults'],
   'test/transfer': ['atomic'],
-  'test/tree': ['export'],
+  'test/tree': ['export', 'git-units', 'teams-model'],
 }
 
 /** Slow files with faults, large data or many processes. */
