@@ -39,9 +39,10 @@ export function isRejection (error: unknown, ...codes: string[]): error is Rejec
   return error instanceof RejectedError && codes.includes(error.code ?? '')
 }
 
-/** An error handler that returns null if the node refuses a request, and throws all other errors. */
+/** An error handler that returns null if the node refuses a request, and throws the errors that can end. */
 export function nullIfRefused (error: unknown): null {
-  if (error instanceof RejectedError && error.problem.status! < 500) return null
+  const status = error instanceof RejectedError ? error.problem.status! : 500
+  if (status < 500 && status !== 408 && status !== 429) return null
   throw error
 }
 

@@ -60,7 +60,7 @@ export function isAncestor ({ path }: Checkout, earlier: string, later: string):
   const result = runGit(path, 'merge-base', '--is-ancestor', earlier, later)
   if (result.status === 0 || result.status === 1) return result.status === 0
   if ([earlier, later].some((id) => runGit(path, 'cat-file', '-e', id).status !== 0)) return false
-  throw gitFailure('Git cannot compare two commits.', path, result)
+  throw gitFailure('Git cannot compare two commits. Nothing was written.', path, result)
 }
 
 /** Returns true if the clone has the whole history of its commit. */
@@ -91,5 +91,5 @@ export function uncommittedDoubt ({ path, ignored, sources }: Folder): string | 
 function output (path: string, ...args: string[]): string {
   const result = runGit(path, ...args)
   if (result.status === 0) return result.stdout.toString()
-  throw gitFailure('--git needs a folder in a Git repository with a commit.', path, result)
+  throw gitFailure('--git needs a folder in a Git repository with a commit. Nothing was written.', path, result)
 }

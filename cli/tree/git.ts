@@ -31,13 +31,13 @@ export function runGit (folder: string, ...args: string[]): GitResult {
   const result = spawnSync('git', ['-C', folder, '-c', 'core.fileMode=false', ...args], { env, maxBuffer: Infinity })
   if (result.error === undefined) return result
   const { code } = result.error as NodeJS.ErrnoException
-  throw new ExplainedError(`cannot start git (${code}) to read the repository of ${escapeLine(folder)}. Nothing was written. Install Git.`)
+  throw new ExplainedError(`cannot start git (${code}) to read the repository of ${escapeLine(folder)}. Install Git.`)
 }
 
 /** Returns an error with a sentence about the failure, and the message of Git. */
 export function gitFailure (fact: string, folder: string, { stderr }: GitResult): ExplainedError {
   const lines = stderr.toString().trim().split('\n').map(escapeLine)
-  return new ExplainedError(`${fact} Nothing was written. For ${escapeLine(folder)}, Git says:\n${lines.join('\n')}`)
+  return new ExplainedError(`${fact} For ${escapeLine(folder)}, Git says:\n${lines.join('\n')}`)
 }
 
 /** Returns true also if Git is missing, or rejects the repository. */

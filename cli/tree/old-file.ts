@@ -11,7 +11,7 @@ import { parseWithChanges } from '../api/parse-with-changes.ts'
 import { tenantPath } from '../api/paths.ts'
 import { memoryBytes } from '../files/available-memory.ts'
 import { formatOf, toMembers } from '../files/format.ts'
-import { gitCopyOf } from './git-copy.ts'
+import type { GitCopies } from './git-copies.ts'
 import { keysOfFields } from './merged-file.ts'
 import { isSameJson } from './tree.ts'
 
@@ -66,13 +66,13 @@ export class OldFile {
   }
 
   /** Returns true if Git can bring the file back, or if it has no comments and the history has all of its data. */
-  async isRecoverable (send: StreamCall, remaining: Members | null = null): Promise<boolean> {
+  async isRecoverable (send: StreamCall, git: GitCopies, remaining: Members | null = null): Promise<boolean> {
     // Git can change the line ends of a checkout.
     const textOf = (content: Buffer): string => content.toString('latin1').replaceAll('\r\n', '\n')
-    const copy = gitCopyOf(this.path)
+    const copy = git.copyOf(this.path)
     if (copy !== null && textOf(copy) === textOf(this.content)) return true
     if (this.members === null || await this.#hasComments()) return false
-    return (await this.findUnsaved(send, remaining)).length === 0
+    return (await this.findUnsaved(send, git, remaining)).length === 0
   }
 
   /**
@@ -80,13 +80,13 @@ export class OldFile {
    *
    * @param remaining null if the file is removed
    */
-  async findUnsaved (send: StreamCall, remaining: Members | null): Promise<string[]> {
+  async findUnsaved (send: StreamCall, git: GitCopies, remaining: Members | null): Promise<string[]> {
     const facts = await this.#factsOf(this.members)
     function forget (known: Iterable<[string, Buffer]>): void {
       for (const [name, json] of known) if (facts.has(name) && isSameJson(facts.get(name)!, json)) facts.delete(name)
     }
     forget(await this.#factsOf(remaining))
-    const copy = facts.size > 0 ? gitCopyOf(this.path) : null
+    const copy = facts.size > 0 ? git.copyOf(this.path) : null
     if (copy !== null) forget(await this.#factsOf(await membersOf(copy, this.path)))
     const { tenant, collection } = this.#role
     const query = new URLSearchParams(collection === undefined ? {} : { collection })

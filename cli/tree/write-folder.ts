@@ -13,7 +13,7 @@ import { parentOf } from '../../model/names.ts'
 import type { StreamCall } from '../api/call.ts'
 import { formatOf } from '../files/format.ts'
 import { writeNewFolder, type FolderFile } from '../files/write-files.ts'
-import { isTracked } from './git-copy.ts'
+import { GitCopies } from './git-copies.ts'
 import { membersOf, type Members, type OldFile } from './old-file.ts'
 import { readOldFolder, type OldTenant } from './old-folder.ts'
 import { intendedTenant, mergedAbove } from './tenant-file.ts'
@@ -64,8 +64,9 @@ export async function writeFolder (
       `${update.uneditable.map(escapeLine).join('\n')}\nEdit these files by hand, or remove them to get new ones. Then export again.`)
   }
   if (update.faults.length > 0) {
+    const advice = update.git.failure ?? 'Commit these files, or move them out of the folder. Then export again.'
     throw new ExplainedError('nothing was written, because the export would destroy work that Git does not have:\n' +
-      `${update.faults.map(escapeLine).join('\n')}\nCommit these files, or move them out of the folder. Then export again.`)
+      `${update.faults.map(escapeLine).join('\n')}\n${advice}`)
   }
   const files = update.writes.map(({ path, content }) => ({ path: relative(folder, path), content }))
   await (isNew ? writeNewFolder(resolve(folder), files) : update.write())
@@ -80,6 +81,7 @@ class Update {
   readonly warnings: string[] = []
   readonly faults: string[] = []
   readonly uneditable: string[] = []
+  readonly git = new GitCopies()
   readonly #send: StreamCall
   readonly #folder: string
   readonly #format: string
@@ -107,7 +109,7 @@ class Update {
   }
 
   async #remove (file: OldFile): Promise<boolean> {
-    const isRecoverable = await file.isRecoverable(this.#send)
+    const isRecoverable = await file.isRecoverable(this.#send, this.git)
     if (isRecoverable) {
       this.stale.push(file.path)
     } else {
@@ -138,7 +140,7 @@ class Update {
     if (lost > 0) this.warnings.push(`${path} has lost ${countText(lost, 'comment')} of removed or replaced values.`)
     // Without Git, an edit looks like an earlier export whose values have left the history.
     if (!this.#isInGit(path)) return
-    const [first, ...others] = await old.findUnsaved(this.#send, members)
+    const [first, ...others] = await old.findUnsaved(this.#send, this.git, members)
     if (first !== undefined) this.faults.push(`${path}: ${first}${others.length > 0 ? `, and ${others.length} more` : ''}`)
   }
 
@@ -151,7 +153,7 @@ class Update {
       return
     }
     this.writes.push({ ...file, old })
-    if (await this.#isEarlierExport(old) || await old.isRecoverable(this.#send, members)) {
+    if (await this.#isEarlierExport(old) || await old.isRecoverable(this.#send, this.git, members)) {
       this.warnings.push(`${fact}. The export replaces it with a new ${file.path}.`)
     } else {
       this.faults.push(`${fact}.`)
@@ -166,7 +168,7 @@ class Update {
 
   /** A subfolder can be a repository of its own. */
   #isInGit (path: string): boolean {
-    return (this.#isTracked ??= isTracked(this.#folder)) || isTracked(dirname(path))
+    return (this.#isTracked ??= this.git.isTracked(this.#folder)) || this.git.isTracked(dirname(path))
   }
 
   async write (): Promise<void> {

@@ -3,7 +3,7 @@ import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { test, type Test } from 'tap'
 import { isAncestor, readCheckout } from '../../cli/tree/checkout.ts'
-import { gitCopyOf, isTracked } from '../../cli/tree/git-copy.ts'
+import { GitCopies } from '../../cli/tree/git-copies.ts'
 import { run, start } from '../app/command.ts'
 import { program } from '../support/build.ts'
 import { matches } from '../support/matches.ts'
@@ -64,16 +64,20 @@ test('uses the work tree that the hook of a bare repository names, and else the 
   t.match(await shell(t, top, 'cd clone; git push -q origin main'), 'post-receive is done')
 })
 
-test('exports nothing if Git cannot read the repository', async (t) => {
+test('exports only what loses nothing if Git cannot read the repository', async (t) => {
   const top = await repositories(t, 'unread')
   const [folder, file] = [join(top, 'clone/config'), join(top, 'clone/config/web.yaml')]
   await shell(t, top, `${changewell} apply clone/config unread`)
   writeFileSync(file, 'a: 1\nlicence: only here\n')
   const exported = (more: object, path = folder): Promise<unknown> => run(t, ['export', 'unread', path, '--tree'], { ...variables, ...more })
-  matches(t, await exported({ GIT_TEST_ASSUME_DIFFERENT_OWNER: '1' }), { code: 1, stderr: /Nothing was written[^]*safe\.directory/ })
+  matches(t, await exported({ GIT_TEST_ASSUME_DIFFERENT_OWNER: '1' }), { code: 1, stderr: /nothing was written[^]*safe\.directory/ })
   matches(t, await exported({ PATH: tempDir(t) }), { code: 1, stderr: /cannot start git \(ENOENT\)/ })
   t.equal(readFileSync(file, 'utf8'), 'a: 1\nlicence: only here\n')
-  const plain = withFiles(tempDir(t), { '_tenant.yaml': 'tenant: unread', 'web.yaml': 'a: 2' })
+  writeFileSync(file, 'a: 1\n')
+  await run(t, ['put', 'unread/web', 'a', '2'], variables)
+  matches(t, await exported({ PATH: tempDir(t) }), { code: 0 })
+  t.equal(readFileSync(file, 'utf8'), 'a: 2\n', 'the history has the replaced value')
+  const plain = withFiles(tempDir(t), { '_tenant.yaml': 'tenant: unread', 'web.yaml': 'a: 3' })
   matches(t, await exported({ PATH: tempDir(t) }, plain), { code: 0 })
 })
 
@@ -88,8 +92,9 @@ test('reports a failing filter, a damaged commit, a damaged index and a damaged 
   const folder = join(clone, 'config')
   await shell(t, clone, `git commit -q --allow-empty -m Second; echo '*.yaml filter=broken' > .gitattributes
     git config filter.broken.smudge false; git config filter.broken.required true`)
-  t.equal(gitCopyOf(join(folder, 'new.yaml')), null)
-  t.throws(() => gitCopyOf(join(folder, 'web.yaml')), { message: /Git says:\n[^]*broken/ })
+  const git = new GitCopies()
+  t.strictSame([git.copyOf(join(folder, 'new.yaml')), git.failure], [null, null])
+  matches(t, [git.copyOf(join(folder, 'web.yaml')), git.failure], [null, /Git says:\n[^]*broken/])
   const checkout = readCheckout(folder)
   const parent = checkout.ancestors[0]!
   t.equal(isAncestor(checkout, '1'.repeat(40), checkout.id), false)
@@ -99,6 +104,7 @@ test('reports a failing filter, a damaged commit, a damaged index and a damaged 
   t.throws(() => isAncestor(checkout, parent, checkout.id), { message: /^Git cannot compare/ })
   for (const name of ['index', 'HEAD']) {
     writeFileSync(join(clone, '.git', name), 'damaged')
-    t.throws(() => isTracked(folder), { message: /Git says:/ }, name)
+    const git = new GitCopies()
+    matches(t, [git.isTracked(folder), git.failure], [true, /Git says:/], name)
   }
 })
