@@ -63,28 +63,29 @@ async function lastRevisionsOf (
 ): Promise<number[]> {
   const { catalog, store, revision } = database
   const found: Array<number | undefined> = []
-  for (const { type, tenant, collection, key } of operations) {
+  const others: Operation[] = []
+  for (const operation of operations) {
+    const { type, tenant, collection = '', key } = operation
     const node = catalog.tenantByName(tenant!)
-    const row = node?.collections.get(collection ?? '')
+    const row = node?.collections.get(collection)
     if (type === 'tenant-delete') found.push(node?.id)
-    else if (row === undefined || key === undefined) found.push(row?.revision)
-    else found.push((await readPastChange(store, idsOf(row), key, revision))?.revision)
+    else if (key === undefined) others.push(operation)
+    else if (row) found.push((await readPastChange(store, idsOf(row), key, revision))?.revision)
   }
-  const creations = operations.filter(({ type }) => type.endsWith('-create'))
-  return found.concat(await deletionsBefore(database, creations)).flatMap((each) => each ?? [])
+  return found.concat(await lastCatalogChanges(database, others)).flatMap((each) => each ?? [])
 }
 
-/** Returns the revision of the last deletion of each tenant and collection, if there is one. */
-async function deletionsBefore (database: Database, creations: Operation[]): Promise<number[]> {
-  if (creations.length === 0) return []
-  const references = [...new Set(creations.map(({ tenant }) => tenant!))]
+/** Returns the last revision that has created, updated or deleted each tenant and collection. */
+async function lastCatalogChanges (database: Database, operations: Operation[]): Promise<number[]> {
+  if (operations.length === 0) return []
+  const references = [...new Set(operations.map(({ tenant }) => tenant!))]
   const { steps } = await readCatalogHistory(database, { references }, database.firstRevision)
   const newest = new Map<string, number>()
   for (const { revision, mutations } of steps.toReversed()) {
     for (const mutation of mutations) newest.set(placeIn(mutation), revision)
   }
   const idOf = (name: string): number | undefined => database.catalog.tenantByName(name)?.id
-  return creations.flatMap(({ tenant = '', collection }) => {
+  return operations.flatMap(({ tenant = '', collection }) => {
     const place = collection === undefined
       ? `tenant ${idOf(parentOf(tenant)) ?? 0} ${tenant.split('/').at(-1)}`
       : `collection ${idOf(tenant)} ${collection}`
