@@ -17,7 +17,7 @@ export class Merge {
   readonly folder: Folder
   readonly current: Tree
   /** Without entries, the folder wins everywhere. */
-  readonly state: MergeState
+  readonly state: MarkState
   /** The short id of the commit of the folder. Empty without `--git`. */
   readonly commit: string
   /** The results of `keyOf` for each unit that was taken back. */
@@ -26,7 +26,7 @@ export class Merge {
   readonly #overwritten: string[]
 
   /** @param overwritten the names of the tenants, collections and keys in which the folder wins */
-  constructor (folder: Folder, current: Tree, state: MergeState, commit: string, overwritten: string[]) {
+  constructor (folder: Folder, current: Tree, state: MarkState, commit: string, overwritten: string[]) {
     this.folder = folder
     this.current = current
     this.state = state

@@ -74,12 +74,15 @@ function unwrittenEntries (merge: Merge, plan: Plan): Map<string, MarkEntry> {
     entries.set(key, earlier.get(key)?.[0] === wanted ? earlier.get(key)! : [wanted])
   }
 
+  // Another repository can need the entries of the unmanaged parts.
+  const hasOtherOwners = state.commits.length !== 1
   const deletions: Array<[string, MarkEntry]> = []
   for (const [key, entry] of [...earlier].filter(([key]) => !entries.has(key))) {
     const { tenant, collection } = itemOf(key)
     const [hash, replaced] = entry
-    if (isLeft(key) || unmanaged.covers(tenant, collection)) entries.set(key, entry)
-    else if (hash === '' && replaced !== undefined) deletions.push([key, entry])
+    const isManaged = !unmanaged.covers(tenant, collection)
+    if (isLeft(key) || (!isManaged && hasOtherOwners)) entries.set(key, entry)
+    else if (isManaged && hash === '' && replaced !== undefined) deletions.push([key, entry])
   }
   // After a later undo, a deletion must still belong to its write.
   deletions.sort(([, a], [, b]) => b[3]! - a[3]!)

@@ -55,6 +55,8 @@ test('names only existing error codes', async (t) => {
     'GH_TOKEN',
     // Variables of CI jobs.
     'ACTIONS_ID_TOKEN_REQUEST_TOKEN', 'ACTIONS_ID_TOKEN_REQUEST_URL', 'GITLAB_TOKEN', 'KEYCLOAK_SECRET', 'OVERWRITE',
+    // Variables of Git, and keys in the examples for Git and Spring.
+    'GIT_DIR', 'GIT_WORK_TREE', 'DB_HOST', 'DB_USER', 'KEY_URL',
     // Sealed values: the code of the clients, keys in examples, and the start of a constant of go-jose.
     'UNSEAL_FAILED', 'DB_PASSWORD', 'SMTP_PASSWORD', 'LDAP_PASSWORD', 'API_TOKEN', 'ECDH_ES_A',
     // The code of a state that a validator refuses, a mark of the auditor's list, and variables in examples.

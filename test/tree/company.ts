@@ -102,6 +102,12 @@ export class Company {
     return Object.keys(this.head).filter((name) => live[name] !== this.head[name]).sort()
   }
 
+  /** Returns the keys that the page of a service shows, each with its reason. */
+  async leftOut (): Promise<string[]> {
+    const { items } = await this.#succeed(this.#node.get(`${this.path('')}/left-out`))
+    return items.map(({ tenant, key, reason }: any) => `${tenant.slice(this.top.length + 1)}:${key} ${reason}`).sort()
+  }
+
   async rollouts (): Promise<any[]> {
     return (await this.#node.get(`/rollouts?tenant=${this.top}`)).body.rollouts
   }

@@ -1,5 +1,5 @@
 /* The units that `apply --git` keeps together, and `--partial`. teams-model.test.ts mixes these situations. */
-import { rmSync } from 'node:fs'
+import { appendFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
 import { containing, matches } from '../support/matches.ts'
@@ -36,6 +36,7 @@ t.test('asks for a choice when a commit changes a part of an undone write', asyn
   const { revision } = await company.endStarted(await company.merge(changes))
   await company.merge({ 'dev:PORT': 2 })
   await company.undo(revision)
+  t.strictSame(await company.leftOut(), Object.keys(changes).sort().map((name) => `${name} taken-back`))
   const choice = [user, 'prod/shop:DB_PASSWORD'].map((name) => `--overwrite ${company.printed(name)}`).reverse().join(' ')
   const refusal = { code: 1, stderr: new RegExp(`a part of a write that was undone.*commit them.*add: ${choice}\n$`, 's') }
   matches(t, await company.merge({ [host]: 'old', 'dev:PORT': 3 }), refusal)
@@ -85,6 +86,7 @@ t.test('writes the tenants that a freeze does not reach, and keeps a default wit
   const { code, stdout } = await company.job('--partial --json')
   matches(t, { code, ...JSON.parse(stdout) }, { code: 1, changes: [{ key: 'PORT' }], deferred: [{ cause: 'frozen' }, { cause: 'frozen' }] })
   t.strictSame(await company.differences(), [':ZONE', 'prod/mail:ZONE', port])
+  t.strictSame(await company.leftOut(), [':ZONE frozen', 'prod/mail:ZONE frozen', `${port} frozen`])
   company.commit({ [port]: 3 })
   matches(t, await company.job('--partial --dry-run'), { code: 1, stderr: containing('Incident 212') })
   await company.unfreeze('prod/shop')
@@ -149,6 +151,16 @@ t.test('admits the revert of several writes and of a deleted file, beside change
   await company.endStarted(result)
   t.strictSame(await company.differences(), ['dev:USER'])
   t.equal((await node.get(`${company.path('dev')}/collections/more/keys/a`)).body.data, 1)
+})
+
+t.test('forgets a tenant that the repository leaves to others', async (t) => {
+  const company = await create(t)
+  await company.emergency('dev:PORT', 2)
+  t.strictSame(await company.leftOut(), ['dev:PORT replaced'])
+  rmSync(join(company.repository.path, 'dev'), { recursive: true })
+  appendFileSync(join(company.repository.path, '_tenant.yaml'), '\nunmanaged: {tenants: [dev]}')
+  company.clone = company.repository.commit({})
+  t.strictSame([(await company.job()).code, await company.leftOut()], [0, []])
 })
 
 t.test('warns in the comment about a branch that lacks the applied commit', async (t) => {

@@ -60,18 +60,18 @@ class Run {
     await random.weighted<() => Promise<unknown>>([
       [8, () => this.#job(this.#commit(this.#newValues()))],
       [3, async () => { this.#commit(this.#newValues()); await this.#job(this.#commit(this.#newValues())) }],
-      [lost.length > 0 ? 6 : 0, () => this.#job(this.#commit({ [random.pick(lost)]: `v${++this.#count}` }))],
+      [lost.length > 0 ? 6 : 0, () => this.#change(random.pick(lost))],
       [this.#commits.length > 1 ? 2 : 0, () => this.#revert()],
-      [this.#undoable === null ? 0 : 4, () => this.#undo()],
-      [1, () => this.#emergency(random.pick(keys))],
-      [this.#frozen === null && this.#undoable !== null ? 6 : 3, () => this.#switchFreeze()],
+      [4, () => this.#undo()],
+      [2, () => this.#emergency(random.pick(keys))],
+      [5, () => this.#frozen === null ? this.#freeze(random.pick(teams)) : this.#unfreeze()],
     ])()
   }
 
   /** A person lets the folder win everywhere. */
   async finish (): Promise<void> {
     const company = this.#company
-    if (this.#frozen !== null) await this.#switchFreeze()
+    if (this.#frozen !== null) await this.#unfreeze()
     this.#commit(Object.fromEntries(keys.filter((key) => isBad(company.head[key])).map((key) => [key, 'fixed'])))
     assert.equal((await company.job(`--partial --overwrite ${company.top}`)).code, 0)
     for (const { id } of await company.rollouts()) await company.end(id)
@@ -94,6 +94,10 @@ class Run {
     this.log.push(`commit ${changed.map((name) => `${name}=${changes[name]}`).join(' ')}`)
     this.#commits.push({ changed, values: company.head })
     return changed
+  }
+
+  #change (name: string): Promise<void> {
+    return this.#job(this.#commit({ [name]: `v${++this.#count}` }))
   }
 
   async #revert (): Promise<void> {
@@ -128,6 +132,13 @@ class Run {
     if (!isPartial && /nothing was written|is frozen/.test(result.stderr)) assert.deepEqual(written, [])
     if (isPartial && !isAborted) this.#checkIndependent(changed, before, result)
     if (result.code === 0 && !isAborted) this.#checkGreen(output)
+    if (isPartial || result.code === 0) {
+      const shown = (await company.leftOut()).map((line) => line.split(' ')[0]!)
+      // The page has no key that only the cluster has.
+      const expected = keys.filter((key) => live[key] !== company.head[key])
+        .filter((key) => shown.includes(key) || company.head[key] !== undefined || !this.#emergencies.has(live[key]))
+      assert.deepEqual(shown.sort(), expected.sort(), 'the page shows all that is left out')
+    }
     // The job of an aborted rollout is often canceled by the next merge.
     const isRed = result.code !== 0 || (isAborted && this.#random.percent(40))
     if (isRed) for (const loss of this.#losses) loss.isSilent = false
@@ -226,12 +237,16 @@ class Run {
   }
 
   async #undo (): Promise<void> {
-    const { revision, before } = this.#undoable!
+    if (this.#undoable === null) await this.#job(this.#commit(this.#newValues()))
+    if (this.#undoable === null) return
+    const { revision, before } = this.#undoable
     this.#undoable = null
     const { status } = await this.#company.undo(revision)
     this.log.push(`undo ${Object.keys(before).join(' ')}: ${status}`)
     this.#live = await this.#company.live()
-    if (status === 200) this.#lose(Object.keys(before), true)
+    if (status !== 200) return
+    this.#lose(Object.keys(before), true)
+    await this.#change(this.#random.pick(this.#random.percent(50) ? Object.keys(before) : keys))
   }
 
   async #emergency (name: string): Promise<void> {
@@ -241,17 +256,23 @@ class Run {
     this.#emergencies.add(data)
     this.#live = { ...this.#live, [name]: data }
     this.#undoable = null
+    if (this.#random.percent(50)) await this.#change(name)
   }
 
-  async #switchFreeze (): Promise<void> {
-    if (this.#frozen !== null) await this.#company.unfreeze(this.#frozen)
-    const suspects = Object.keys(this.#undoable?.before ?? {}).map(tenantOf).filter((tenant) => tenant !== '')
-    this.#frozen = this.#frozen === null ? suspects[0] ?? this.#random.pick(teams) : null
-    this.log.push(`frozen: ${this.#frozen}`)
-    if (this.#frozen === null) return
-    await this.#company.freeze(this.#frozen)
-    if (suspects.length > 0 && this.#random.percent(70)) await this.#revert()
-    if (this.#random.percent(70)) await this.#job(this.#commit(this.#newValues(this.#frozen)))
+  /** A merge causes an incident. Its team reverts it, and all teams go on merging. */
+  async #freeze (team: string): Promise<void> {
+    await this.#change(this.#random.pick(keysOf(team)))
+    this.log.push(`freeze ${team}`)
+    await this.#company.freeze(this.#frozen = team)
+    if (this.#random.percent(70)) await this.#revert()
+    await this.#job(this.#commit(this.#newValues(team)))
+    await this.#change(this.#random.pick(keys))
+  }
+
+  async #unfreeze (): Promise<void> {
+    this.log.push('unfreeze')
+    await this.#company.unfreeze(this.#frozen!)
+    this.#frozen = null
   }
 }
 
@@ -261,7 +282,7 @@ await Promise.all([...seeds(3)].map((seed) => t.test(`a green job leaves a state
   const company = await Company.create(t, node, Object.fromEntries(keys.map((key) => [key, 'first'])))
   const run = new Run(company, new Random(seed))
   try {
-    for (let step = 0; step < 20; step++) await run.step()
+    for (let step = 0; step < 14; step++) await run.step()
     await run.finish()
     t.pass('keeps the promises')
   } catch (error) {

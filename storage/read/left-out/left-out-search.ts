@@ -10,6 +10,7 @@ import { isSourceOf, sourcesOf } from '../../rows/sources.ts'
 import type { StoredValue } from '../../../model/types.ts'
 import type { CachedDatabase } from '../inheritance.ts'
 import { readMark, readMarkedDescendants, readMarkVersion } from '../marks.ts'
+import { readPastValue } from '../past-values.ts'
 import { readValue } from '../values.ts'
 import { readRollingItems } from './rolling-items.ts'
 import { unpackMark, wantedItems, type WantedItem } from './wanted-items.ts'
@@ -208,7 +209,22 @@ export class LeftOutSearch {
     if (current === hash) return null
     const item = { ...name, ...commit !== undefined && { commit } }
     if (typeof origin === 'string') return { ...item, reason: origin }
-    return { ...item, reason: isTakenBack(origin, current, revision) ? 'taken-back' : 'replaced' }
+    const [, replaced, , previousRevision = 0] = origin
+    const isBack = isTakenBack(origin, current, revision) ||
+      (replaced === null && await this.#pastHashOf(name, previousRevision) === current)
+    return { ...item, reason: isBack ? 'taken-back' : 'replaced' }
+  }
+
+  /** A mark has no hash of a replaced secret. Returns null if the history lacks the value. */
+  async #pastHashOf (name: ItemName, revision: number): Promise<string | null> {
+    const { tenant, collection, key } = name
+    const { catalog, store } = this.#database
+    const row = catalog.tenantByName(tenant)?.collections.get(collection!)
+    const isRevision = revision > 0 && Number.isSafeInteger(revision + 1)
+    if (row === undefined || key === undefined || !isRevision) return null
+    const past = await readPastValue(store, idsOf(row), key, revision)
+    this.#dataBytes += past?.data.length ?? 0
+    return past && hashOf(past.data)
   }
 
   /** Returns true if the item of an ancestor reaches the tenant. Its readers may see no other. */
