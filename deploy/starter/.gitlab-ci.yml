@@ -27,7 +27,7 @@ plan:
     # GitLab checks out the branch, which can lack newer commits of its target. This depth completes a shallow clone.
     - git fetch --quiet --depth=2147483647 origin "refs/heads/$CI_MERGE_REQUEST_TARGET_BRANCH_NAME"
     - git -c user.name=plan -c user.email=plan@example.com merge --quiet --no-edit FETCH_HEAD
-    - changewell apply config acme --git --delete --dry-run --format markdown > plan.md
+    - changewell apply config acme --git --partial --delete --dry-run --format markdown > plan.md
     - cat plan.md
     # The token of a job cannot write comments.
     - |
@@ -49,7 +49,7 @@ apply:
       done <<END
       $names
       END
-      changewell apply config acme --git --delete --yes --wait 60s "$@"
+      changewell apply config acme --git --partial --delete --yes --wait 60s "$@"
 
 check:
   extends: .changewell

@@ -83,6 +83,11 @@ test('the workflow plans a pull request, applies a merge, finds drift and overwr
   matches(t, await job('schedule'), { code: 1, stdout: /acme\/settings\/c/ })
   matches(t, await job('workflow_dispatch', 'ref:refs/heads/other'), { code: 1, stderr: /on the branch main/ })
   await checkOverwrite(t, node, shell, (overwrite) => job('workflow_dispatch', undefined, overwrite))
+  await node.put('/tenants/acme%2Fstaging/freeze', { reason: 'Incident 212' }, admin)
+  await shell("echo 'b: 4' > config/staging/settings.yaml; echo 'd: 1' > config/web.yaml; git add config; git commit -qm Both")
+  matches(t, await job('push'), { code: 1, stdout: /\+ acme\/web\/d/, stderr: /acme\/staging: .*Incident 212/ })
+  await shell("echo 'd: 2' > config/web.yaml; git commit -qam Other")
+  matches(t, await job('pull_request', 'pull_request'), { code: 0, stdout: /Left for a later job/ })
 })
 
 test('the pipeline for GitLab plans the result of a merge, applies, finds drift and overwrites', async (t) => {

@@ -40,7 +40,7 @@ jobs:
           GH_TOKEN: ${{ github.token }}
           NUMBER: ${{ github.event.number }}
         run: |
-          changewell apply config acme --git --delete --dry-run --format markdown \
+          changewell apply config acme --git --partial --delete --dry-run --format markdown \
             --token-command "sh '$RUNNER_TEMP/token.sh'" > plan.md
           gh pr comment "$NUMBER" --body-file plan.md
       - if: github.event_name == 'push' || github.event_name == 'workflow_dispatch'
@@ -55,7 +55,7 @@ jobs:
           done <<END
           $names
           END
-          changewell apply config acme --git --delete --yes --wait 60s "$@" \
+          changewell apply config acme --git --partial --delete --yes --wait 60s "$@" \
             --token-command "sh '$RUNNER_TEMP/token.sh'"
       - if: github.event_name == 'schedule'
         run: changewell apply config acme --git --check --token-command "sh '$RUNNER_TEMP/token.sh'"
