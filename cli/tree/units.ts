@@ -16,8 +16,9 @@ export function unitsOf<Item extends ItemName> (
   items: Item[], trees: Tree[], commitsOf: (item: Item) => string[] = () => ['']
 ): Item[][] {
   const ringParents = new Set(trees.flatMap(({ rings }) => [...rings].map(parentOf)))
-  const isInherited = ({ tenant, collection, key }: Item): boolean => (
-    key === undefined || ringParents.has(tenant) || trees.some((tree) => tree.get(tenant)?.get(collection!)?.shared))
+  // A schema also applies to the collections of descendants, and a ring inherits all collections.
+  const isInherited = ({ tenant, collection = '', pattern }: Item): boolean => pattern !== undefined ||
+    ringParents.has(tenant) || trees.some((tree) => tree.get(tenant)?.get(collection)?.shared)
   const tenants = new Map([...groupBy(items, ({ tenant }) => tenant)].map(([tenant, own]) => [tenant, {
     commits: new Set(own.flatMap(commitsOf)),
     inheritedCommits: new Set(own.filter(isInherited).flatMap(commitsOf)),
