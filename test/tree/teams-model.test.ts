@@ -60,10 +60,10 @@ class Run {
     await random.weighted<() => Promise<unknown>>([
       [8, () => this.#job(this.#commit(this.#newValues()))],
       [3, async () => { this.#commit(this.#newValues()); await this.#job(this.#commit(this.#newValues())) }],
-      [lost.length > 0 ? 6 : 0, () => this.#change(random.pick(lost))],
+      [lost.length > 0 ? 10 : 0, () => this.#change(random.pick(lost))],
       [this.#commits.length > 1 ? 2 : 0, () => this.#revert()],
       [4, () => this.#undo()],
-      [2, () => this.#emergency(random.pick(keys))],
+      [1, () => this.#emergency(random.pick(keys))],
       [5, () => this.#frozen === null ? this.#freeze(random.pick(teams)) : this.#unfreeze()],
     ])()
   }
@@ -276,9 +276,9 @@ class Run {
   }
 }
 
-t.jobs = 3
+t.jobs = 4
 
-await Promise.all([...seeds(3)].map((seed) => t.test(`a green job leaves a state from Git, with seed ${seed}`, async (t) => {
+await Promise.all([...seeds(4)].map((seed) => t.test(`a green job leaves a state from Git, with seed ${seed}`, async (t) => {
   const company = await Company.create(t, node, Object.fromEntries(keys.map((key) => [key, 'first'])))
   const run = new Run(company, new Random(seed))
   try {
