@@ -6,7 +6,7 @@ import type { LeftOutItem } from './responses.ts'
 
 /** The items of one commit that are left out for the same reason. */
 export interface LeftOutGroup {
-  /** Such as `2 changes of commit 9fceb02d0a: taken back by an abort or an undo`. */
+  /** Such as `2 changes up to commit 9fceb02d0a: taken back by an abort or an undo`. */
   title: string
   /** The next step for a person. */
   advice: string
@@ -16,7 +16,7 @@ export interface LeftOutGroup {
 const reasons: Record<LeftOutItem['reason'], [text: string, advice: string]> = {
   'taken-back': [
     'taken back by an abort or an undo',
-    'Correct or revert the commit, or run the job with --overwrite.',
+    'Correct or revert the change in Git, or run the job with --overwrite.',
   ],
   replaced: [
     'replaced outside Git',
@@ -46,7 +46,8 @@ export function groupLeftOut (all: LeftOutItem[]): LeftOutGroup[] {
     const { commit, reason } = items[0]!
     // A node of a later release can know more reasons.
     const [text, advice] = reasons[reason] ?? [reason, 'See the log of the job.']
-    const origin = commit === undefined ? 'from Git' : `of ${commitName(commit)}`
+    // A job also applies the earlier commits whose jobs were canceled.
+    const origin = commit === undefined ? 'from Git' : `up to ${commitName(commit)}`
     return { title: `${countText(items.length, 'change')} ${origin}: ${text}`, advice, items }
   })
 }

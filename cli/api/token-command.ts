@@ -19,6 +19,17 @@ const timeoutMs = 30_000
 /** Maximum characters that are kept of the output of a command, and of its errors. */
 const outputMax = 65_536
 
+/** Thrown if the command fails, and there is no valid token. */
+export class NoTokenError extends ExplainedError {
+  /** When the last token has expired, in milliseconds since 1970. */
+  readonly expiredAt: number
+
+  constructor ({ message }: Error, expiredAt: number) {
+    super(message)
+    this.expiredAt = expiredAt
+  }
+}
+
 /** The token that the command of `--token-command` prints. */
 export class TokenCommand {
   readonly #command: string
@@ -40,13 +51,13 @@ export class TokenCommand {
    * no request.
    *
    * @param isUpload true to wait for that renewal, because the token must last until the end of the request
-   * @throws ExplainedError if the command fails, and there is no valid token
+   * @throws NoTokenError
    */
   async token (isUpload = false): Promise<string> {
     if (Date.now() >= this.#renewAt) this.#renewal ??= this.#renew().finally(() => { this.#renewal = null })
     const needsNewToken = isUpload || this.#expiresAt - Date.now() <= requestMs
     if (this.#renewal !== null && needsNewToken) await keepAlive(this.#renewal)
-    if (this.#failure !== null && this.#expiresAt <= Date.now()) throw this.#failure
+    if (this.#failure !== null && this.#expiresAt <= Date.now()) throw new NoTokenError(this.#failure, this.#expiresAt)
     return this.#token
   }
 

@@ -4,11 +4,13 @@ import { isTakenBack, type MarkEntry, type MarkState } from '../../formats/mark/
 import { isWithin } from '../../model/names.ts'
 import { nameOf } from '../api/item.ts'
 import { changedFields, hasFields } from './changed-fields.ts'
+import { decideTakenBack, type Abort, type Decision } from './decisions.ts'
 import { subjectOf } from './describe-plan.ts'
 import { containersOf, contentIn, hashIn, revisionIn } from './items.ts'
 import type { HeldChange, PlannedChange } from './plan.ts'
+import { prerequisitesOf } from './prerequisites.ts'
 import type { Folder } from './read-folder.ts'
-import { decideTakenBack, type Abort, type Decision, type TakenBackWrite } from './taken-back.ts'
+import type { TakenBackWrite } from './taken-back.ts'
 import type { Tree } from './tree.ts'
 
 export type MergeState = Omit<MarkState, 'commits'>
@@ -34,20 +36,35 @@ export class Merge {
     this.#overwritten = overwritten
   }
 
-  /** Call this before `hold`, for each write that was taken back. */
-  decide (write: TakenBackWrite, abort: Abort | null): void {
-    const isUnreported = this.state.unreported.includes(write.id)
+  /**
+   * Call this before `hold`.
+   *
+   * @param changes all differences between the folder and the cluster
+   * @param writes those that were taken back, each with its abort or null
+   */
+  decide (changes: PlannedChange[], writes: Map<TakenBackWrite, Abort | null>): void {
+    if (writes.size === 0) return
     const isChanged = (item: ItemName): boolean => !this.isUnchangedInFolder(item)
-    const decisions = decideTakenBack(write, { abort, isUnreported, isChanged })
-    for (const [id, decision] of decisions) this.decisions.set(id, decision)
-    this.takenBack.push(...write.units.map((unit) => unit.map(({ id }) => id)))
+    const needed = new Set(prerequisitesOf(changes.filter(isChanged), changes, this.current).map(keyOf))
+    for (const [write, abort] of writes) {
+      const isUnreported = this.state.unreported.includes(write.id)
+      for (const [id, decision] of decideTakenBack(write, { abort, isUnreported, isChanged, needed })) {
+        if (this.decisions.get(id) !== 'ask') this.decisions.set(id, decision)
+      }
+      this.takenBack.push(...write.units.map((unit) => unit.map(({ id }) => id)))
+    }
   }
 
-  /** Returns true unless an earlier job has already tried to make a change. */
+  /** Returns true if no earlier job has deferred a change, and no rollout makes it. */
   isNew (item: ItemName): boolean {
     if (this.commit === '') return true
     const [waiting] = this.state.waiting.get(keyOf(item)) ?? []
-    return waiting !== hashIn(this.folder.tree, item) && !this.isUnchangedInFolder(item)
+    return waiting !== hashIn(this.folder.tree, item) && !this.isRolling(item)
+  }
+
+  /** For a change of the plan: returns true if an earlier job has started its rollout. */
+  isRolling (item: ItemName): boolean {
+    return this.isUnchangedInFolder(item) && !this.decisions.has(keyOf(item))
   }
 
   /** Returns the commits that a change belongs to. A correction also belongs to the commit that it corrects. */
@@ -60,7 +77,7 @@ export class Merge {
 
   /** Returns true if the folder has the same content for an item as the mark. */
   isUnchangedInFolder (item: ItemName): boolean {
-    return !this.#folderWins(item) && this.entryOf(item)[0] === hashIn(this.folder.tree, item)
+    return !this.folderWins(item) && this.entryOf(item)[0] === hashIn(this.folder.tree, item)
   }
 
   /**
@@ -103,7 +120,7 @@ export class Merge {
     const entry = this.entryOf(change)
     const [marked, , , , fields] = entry
     const current = hashIn(this.current, change)
-    if (this.#folderWins(change) || current === marked) return null
+    if (this.folderWins(change) || current === marked) return null
     const isBack = isTakenBack(entry, current, revisionIn(this.current, change))
     if (this.isUnchangedInFolder(change)) return isRolling ? null : isBack ? 'taken-back' : 'unseen'
     if (!isBack) return 'conflict'
@@ -116,7 +133,7 @@ export class Merge {
     return fields.length === 0 || changed.some((field) => fields.includes(field)) ? 'conflict' : null
   }
 
-  #folderWins (item: ItemName): boolean {
+  folderWins (item: ItemName): boolean {
     return this.state.entries === null || this.#overwritten.some((name) => isNamed(item, name))
   }
 

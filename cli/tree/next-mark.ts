@@ -1,6 +1,6 @@
 /* Computes the content of a mark after a job. See docs/internals/marks.md. */
 import { itemOf, keyOf } from '../../formats/mark/item.ts'
-import type { MarkEntry, Waiting } from '../../formats/mark/state.ts'
+import { isTakenBack, type MarkEntry, type Waiting } from '../../formats/mark/state.ts'
 import { isWithin } from '../../model/names.ts'
 import { hideSecrets } from '../terminal/hide-secrets.ts'
 import { changedFields, hasFields } from './changed-fields.ts'
@@ -27,25 +27,25 @@ export function markAfter (merge: Merge, plan: Plan, revision: number, isMixed: 
     entries.set(keyOf(change), writtenEntry(merge, change, revision))
   }
   const unreported = new Set(merge.state.unreported)
-  for (const { decision, commit, previousRevision } of plan.held) {
-    if (decision === 'report') unreported.add(writeIdOf(commit, previousRevision))
-  }
-  if (isMixed || continuesUnreported(merge, plan)) unreported.add(writeIdOf(merge.commit, revision))
+  for (const held of plan.held) if (held.decision === 'report') unreported.add(writeIdOf(held))
+  const mustReport = isMixed || continuesUnreported(merge, plan)
+  if (mustReport) unreported.add(writeIdOf({ commit: merge.commit, previousRevision: revision }))
   return { entries, waiting: waitingAfter(merge, plan), unreported: [...unreported].slice(-unreportedMax) }
 }
 
-/** Returns the mark as if these changes had never been submitted. */
-export function markWithout ({ state, current }: Merge, changes: PlannedChange[]): MergeState {
-  const entries = state.entries && new Map(state.entries)
-  for (const change of changes) entries?.set(keyOf(change), [hashIn(current, change)])
-  return { ...state, entries }
+/** Returns the mark as if these changes had never been submitted. Their rollout can still end without a conflict. */
+export function markWithout (merge: Merge, changes: PlannedChange[]): MergeState {
+  const entries = merge.state.entries && new Map(merge.state.entries)
+  for (const change of changes) entries?.set(keyOf(change), [hashIn(merge.current, change), merge.entryOf(change)[0]])
+  return { ...merge.state, entries }
 }
 
 /** Returns true if a plan joins such a write, or offers it again. */
 function continuesUnreported (merge: Merge, { changes }: Plan): boolean {
   return changes.some((change) => {
-    const [marked, , commit, revision] = merge.entryOf(change)
-    return merge.state.unreported.includes(writeIdOf(commit, revision)) && marked !== hashIn(merge.current, change)
+    const [marked, , commit, previousRevision] = merge.entryOf(change)
+    const isUnreported = merge.state.unreported.includes(writeIdOf({ commit, previousRevision }))
+    return isUnreported && marked !== hashIn(merge.current, change)
   })
 }
 
@@ -79,10 +79,10 @@ function unwrittenEntries (merge: Merge, plan: Plan): Map<string, MarkEntry> {
   const deletions: Array<[string, MarkEntry]> = []
   for (const [key, entry] of [...earlier].filter(([key]) => !entries.has(key))) {
     const { tenant, collection } = itemOf(key)
-    const [hash, replaced] = entry
+    const [hash, , commit] = entry
     const isManaged = !unmanaged.covers(tenant, collection)
     if (isLeft(key) || (!isManaged && hasOtherOwners)) entries.set(key, entry)
-    else if (isManaged && hash === '' && replaced !== undefined) deletions.push([key, entry])
+    else if (isManaged && hash === '' && commit !== undefined) deletions.push([key, entry])
   }
   // After a later undo, a deletion must still belong to its write.
   deletions.sort(([, a], [, b]) => b[3]! - a[3]!)
@@ -92,9 +92,17 @@ function unwrittenEntries (merge: Merge, plan: Plan): Map<string, MarkEntry> {
   const waitingUnits = merge.takenBack.filter((unit) => unit.some((key) => deferred.has(key)))
   for (const key of waitingUnits.flat()) entries.set(key, earlier.get(key)!)
 
-  // In the first job, the folder wins. Without an entry, the next job would see a change on both sides.
-  if (state.entries === null) for (const key of deferred) entries.set(key, [hashIn(current, itemOf(key))])
+  for (const item of acceptedItems(merge, plan)) entries.set(keyOf(item), [hashIn(current, item)])
   return entries
+}
+
+/** Returns the items whose state in the cluster is the base of the next job, because nothing is left to decide. */
+function acceptedItems (merge: Merge, { deferred, kept }: Plan): PlannedChange[] {
+  const isDecided = (change: PlannedChange): boolean => (
+    merge.folderWins(change) || merge.decisions.get(keyOf(change)) === 'offer')
+  const decided = deferred.filter(({ cause }) => cause !== 'conflict').flatMap(({ changes }) => changes).filter(isDecided)
+  const withdrawn = kept.filter((change) => isTakenBack(merge.entryOf(change), hashIn(merge.current, change)))
+  return [...decided, ...withdrawn]
 }
 
 /** A unit with a new change gets one commit for all its changes, so the next job keeps them together. */
@@ -103,8 +111,7 @@ function waitingAfter (merge: Merge, { deferred }: Plan): Map<string, Waiting> {
   for (const { changes, cause } of deferred) {
     const hasNew = changes.some((change) => merge.isNew(change))
     for (const change of changes) {
-      const isRolling = merge.isUnchangedInFolder(change) && !merge.decisions.has(keyOf(change))
-      if (isRolling) continue
+      if (merge.isRolling(change)) continue
       const [commit = merge.commit] = hasNew ? [] : merge.commitsOf(change)
       waiting.set(keyOf(change), [hashIn(merge.folder.tree, change), commit, cause])
     }

@@ -33,6 +33,9 @@ export class OutdatedPlanError extends ExplainedError {
   readonly code = 'PLAN_OUTDATED'
 }
 
+/** Thrown if the node rejects the values of a plan. */
+export class RefusedPlanError extends ExplainedError {}
+
 /** A response lists up to 100 violations. */
 const violationRequestsMax = 20
 
@@ -131,7 +134,7 @@ async function explainViolations ({ violations, truncated }: Violations, { sourc
     return escapeLine(`${place}: ${describeViolation(violation)}; schema ${JSON.stringify(pattern)} of ${from}`)
   }))
   if (truncated) lines.push('There may be more violations.')
-  return new ExplainedError(`nothing was written, because values violate their schemas:\n${lines.join('\n')}`)
+  return new RefusedPlanError(`nothing was written, because values violate their schemas:\n${lines.join('\n')}`)
 }
 
 async function explain (error: RejectedError, changes: PlannedChange[], { folder }: SendOptions): Promise<Error> {
@@ -147,7 +150,7 @@ async function explain (error: RejectedError, changes: PlannedChange[], { folder
   const reason = code === 'PRECONDITION_FAILED'
     ? 'another client has changed this key. Run the command again to compare it again.'
     : error.message.replace(' Nothing was written.', '')
-  return new ExplainedError(`nothing was written.\n${escapeLine(`${await placeOf(change, folder)}${subjectOf(change)}`)}: ${reason}`)
+  return new RefusedPlanError(`nothing was written.\n${escapeLine(`${await placeOf(change, folder)}${subjectOf(change)}`)}: ${reason}`)
 }
 
 /** Returns the start of a message, which is empty for a deletion. */

@@ -1,4 +1,4 @@
-/* Decides what a job does with the earlier writes that an abort or an undo has taken back. */
+/* Finds the earlier writes that an abort or an undo has taken back. */
 import { itemOf, type ItemName } from '../../formats/mark/item.ts'
 import { isTakenBack, type MarkEntry } from '../../formats/mark/state.ts'
 import { groupBy } from '../../lib/group-by.ts'
@@ -8,12 +8,21 @@ import type { Folder } from './read-folder.ts'
 import type { Tree } from './tree.ts'
 import { unitsOf } from './units.ts'
 
+/** A write of a job. */
+export interface WriteName {
+  commit?: string | undefined
+  previousRevision?: number | undefined
+}
+
 /** An item that no longer has the content of its last write from Git. */
 export interface LostItem extends ItemName {
   /** The result of `keyOf`. */
   id: string
-  entry: MarkEntry
-  /** The mark has no hash of a replaced secret, so it cannot say whether that secret is back. */
+  /** The hash that the write has given it. */
+  hash: string
+  commit: string
+  previousRevision: number
+  /** With `unknown`, it may have been taken back. A job never writes such an item again without a choice. */
   state: 'taken-back' | 'replaced' | 'unknown'
 }
 
@@ -25,75 +34,62 @@ export interface TakenBackWrite {
   units: LostItem[][]
 }
 
-export interface Abort {
-  /** The tenant of the consumer that has failed, if the cluster knows one. */
-  failedTenant: string | undefined
+export interface Cluster {
+  current: Tree
+  /** The ids of the items whose rollouts have not ended. */
+  rolling: ReadonlySet<string>
+  /** Returns the hash that a key had at a revision, or null if that is not known. */
+  pastHashOf: (key: ItemName, revision: number) => Promise<string | null>
 }
 
-/**
- * - `offer`: write it again.
- * - `ask`: fail until a person has chosen.
- * - `report`: leave it out, and fail once, because it can be the work of another team.
- */
-export type Decision = 'offer' | 'ask' | 'report'
-
-export function writeIdOf (commit: string | undefined, previousRevision: number | undefined): string {
+export function writeIdOf ({ commit, previousRevision }: WriteName): string {
   return `${commit}@${previousRevision}`
 }
 
-/** @param rolling the ids of the items whose rollouts have not ended */
-export function findTakenBack (
-  entries: Map<string, MarkEntry>, folder: Folder, current: Tree, rolling: ReadonlySet<string>
-): TakenBackWrite[] {
+export async function findTakenBack (
+  entries: Map<string, MarkEntry>, folder: Folder, cluster: Cluster
+): Promise<TakenBackWrite[]> {
   const lost: LostItem[] = []
   for (const [id, entry] of entries) {
-    const [marked, replaced] = entry
-    if (replaced === undefined || rolling.has(id)) continue
+    const [hash, , commit, previousRevision = 0] = entry
+    if (commit === undefined || cluster.rolling.has(id)) continue
     const item = itemOf(id)
-    const hash = hashIn(current, item)
-    if (hash === marked || folder.unmanaged.covers(item.tenant, item.collection)) continue
-    const otherState = replaced === null ? 'unknown' : 'replaced'
-    const state = isTakenBack(entry, hash, revisionIn(current, item)) ? 'taken-back' : otherState
-    lost.push({ ...item, id, entry, state })
+    if (hashIn(cluster.current, item) === hash || folder.unmanaged.covers(item.tenant, item.collection)) continue
+    lost.push({ ...item, id, hash, commit, previousRevision, state: await stateOf(item, entry, cluster) })
   }
-  const writes = groupBy(lost, ({ entry: [, , commit, revision] }) => writeIdOf(commit, revision))
-  return [...writes].flatMap(([id, items]) => {
-    const units = unitsOf(items, [folder.tree, current])
-      .filter((unit) => unit.some(({ state }) => state === 'taken-back'))
-    return units.length === 0 ? [] : { id, previousRevision: items[0]!.entry[3]!, units }
+  await addEarlierWrites(lost, cluster)
+  return [...groupBy(lost, writeIdOf)].flatMap(([id, items]) => {
+    const units = unitsOf(items, [folder.tree, cluster.current]).filter((unit) => unit.some(isBack))
+    return units.length === 0 ? [] : { id, previousRevision: items[0]!.previousRevision, units }
   })
 }
 
-interface Facts {
-  /** Null if a person has undone the write. */
-  abort: Abort | null
-  /** True if the mark says that a job must fail for the write. */
-  isUnreported: boolean
-  /** Returns true if Git has changed an item since the write, or if the caller insists on it. */
-  isChanged: (item: ItemName) => boolean
+function isBack ({ state }: LostItem): boolean {
+  return state === 'taken-back'
 }
 
-/** Returns the decisions by the ids of the items. The job leaves the other items out, and can succeed. */
-export function decideTakenBack ({ units }: TakenBackWrite, facts: Facts): Array<[string, Decision]> {
-  const { abort, isUnreported, isChanged } = facts
-  const failedTenant = abort?.failedTenant
-  const isSuspect = (unit: LostItem[]): boolean => unit.some(({ tenant }) => isWithin(failedTenant ?? '', tenant))
-  const unchanged = units.filter((unit) => !unit.some(isChanged))
-  const isFailureCorrected = failedTenant !== undefined && !unchanged.some(isSuspect)
-  const isPartlyCorrected = unchanged.length < units.length
+async function stateOf (item: ItemName, entry: MarkEntry, { current, pastHashOf }: Cluster): Promise<LostItem['state']> {
+  const [, replaced, , previousRevision = 0] = entry
+  const hash = hashIn(current, item)
+  if (isTakenBack(entry, hash, revisionIn(current, item))) return 'taken-back'
+  if (replaced !== null) return 'replaced'
+  // A mark has no hash of a replaced secret.
+  const past = await pastHashOf(item, previousRevision)
+  if (past === null) return 'unknown'
+  return past === hash ? 'taken-back' : 'replaced'
+}
 
-  function decide (item: LostItem, unit: LostItem[]): Decision | null {
-    if (item.state === 'replaced') return null
-    if (!unchanged.includes(unit)) {
-      if (abort !== null && item.state === 'taken-back') return 'offer'
-      return isChanged(item) ? null : 'ask'
+/** A mark knows only the last write of a key. After several undos, the key can also belong to an earlier one. */
+async function addEarlierWrites (lost: LostItem[], { current, pastHashOf }: Cluster): Promise<void> {
+  const writes = [...groupBy(lost.filter(isBack), writeIdOf).values()]
+  for (const item of lost.filter((each) => !isBack(each) && each.key !== undefined)) {
+    const isRelated = ({ tenant }: LostItem): boolean => isWithin(tenant, item.tenant) || isWithin(item.tenant, tenant)
+    for (const write of writes) {
+      const { commit, previousRevision } = write[0]!
+      if (previousRevision >= item.previousRevision || !write.some(isRelated)) continue
+      if (await pastHashOf(item, previousRevision) !== hashIn(current, item)) continue
+      item.state = 'unknown'
+      lost.push({ ...item, commit, previousRevision })
     }
-    if (isFailureCorrected && unit.every(({ state }) => state === 'taken-back')) return 'offer'
-    return isUnreported || (isPartlyCorrected && !isSuspect(unit)) ? 'report' : null
   }
-
-  return units.flatMap((unit) => unit.flatMap((item): Array<[string, Decision]> => {
-    const decision = decide(item, unit)
-    return decision === null ? [] : [[item.id, decision]]
-  }))
 }

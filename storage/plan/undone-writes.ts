@@ -1,11 +1,11 @@
 /* Finds out whether an import, such as that of a `git revert`, has the same effect as undos. */
 import { Slices } from '../../lib/pacing/slices.ts'
 import { normalizedJson } from '../../model/json/normalized-json.ts'
-import { isWithin, parentOf } from '../../model/names.ts'
+import { parentOf } from '../../model/names.ts'
 import type { Authored, Operation } from '../../model/types.ts'
 import { readCatalogHistory } from '../read/branch.ts'
-import { readPastChange } from '../read/past-values.ts'
-import { idsOf, type Mutation } from '../rows/catalog.ts'
+import { readPastChange, valueOf } from '../read/past-values.ts'
+import { idsOf, type CollectionRow, type Mutation } from '../rows/catalog.ts'
 import { tenantNameOf, type Change } from '../rows/change.ts'
 import { findNewState, type FindConsumed } from './new-state.ts'
 import { planUndo } from './undo.ts'
@@ -52,27 +52,47 @@ export async function findUndoneWrites (
 /** A deleted tenant keeps the name that it has in the change. */
 function selectorOf ({ catalog }: Database, tenants: string[]): (change: Change) => boolean {
   const ids = new Set(tenants.map((name) => catalog.tenantByName(name)?.id))
-  const deleted = tenants.filter((name) => catalog.tenantByName(name) === null)
-  return (change) => change.scope.tenants.some((id) => ids.has(id)) ||
-    deleted.some((name) => isWithin(tenantNameOf(change) ?? '', name))
+  const deleted = new Set(tenants.filter((name) => catalog.tenantByName(name) === null))
+  return (change) => {
+    if (change.scope.tenants.some((id) => ids.has(id))) return true
+    let name = deleted.size === 0 ? '' : tenantNameOf(change) ?? ''
+    while (name !== '' && !deleted.has(name)) name = parentOf(name)
+    return name !== ''
+  }
 }
 
-/** Returns the revisions that have last changed the data of the operations. */
+/** Returns the revisions that the operations can take back. */
 async function lastRevisionsOf (
   database: Database, operations: readonly Operation[]
 ): Promise<number[]> {
-  const { catalog, store, revision } = database
+  const { catalog } = database
+  const slices = new Slices()
   const found: Array<number | undefined> = []
   const others: Operation[] = []
   for (const operation of operations) {
+    if (slices.isOver) await slices.next()
     const { type, tenant, collection = '', key } = operation
     const node = catalog.tenantByName(tenant!)
     const row = node?.collections.get(collection)
     if (type === 'tenant-delete') found.push(node?.id)
     else if (key === undefined) others.push(operation)
-    else if (row) found.push((await readPastChange(store, idsOf(row), key, revision))?.revision)
+    else if (row !== undefined) found.push(await replacementOf(database, row, operation))
   }
   return found.concat(await lastCatalogChanges(database, others)).flatMap((each) => each ?? [])
+}
+
+/** Returns the last revision that has replaced the value which an operation gives a key. */
+async function replacementOf (
+  { store, revision }: Database, row: CollectionRow, { key = '', data }: Operation
+): Promise<number | undefined> {
+  const textOf = (json: Buffer | undefined): string | undefined => json && normalizedJson(json)
+  let change = await readPastChange(store, idsOf(row), key, revision)
+  for (let count = 0; change !== null && count < undoneWritesMax; count++) {
+    const before = await readPastChange(store, idsOf(row), key, change.revision - 1)
+    if (textOf(valueOf(before)?.data) === textOf(data)) return change.revision
+    change = before
+  }
+  return undefined
 }
 
 /** Returns the last revision that has created, updated or deleted each tenant and collection. */

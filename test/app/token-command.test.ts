@@ -1,6 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type Test } from 'tap'
+import { hasLostCredentials } from '../../cli/api/lost-credentials.ts'
 import { TokenCommand } from '../../cli/api/token-command.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -55,6 +56,16 @@ test('keeps a valid token during an outage, and recovers after its expiry', asyn
   writeFileSync(path, next)
   clock.seconds = 301
   t.equal(await token(), next)
+})
+
+test('ends a wait if the command still fails a minute after the expiry', async (t) => {
+  const { path, clock, token } = issuer(t, jwt({ exp: startedAt + 300 }))
+  await token()
+  rmSync(path)
+  for (const [seconds, isLost] of [[359, false], [361, true]] as const) {
+    clock.seconds = seconds
+    t.equal(await token().catch((error) => hasLostCredentials(error, 'http://localhost')), isLost)
+  }
 })
 
 test('renews in time if the clock of this machine is behind', async (t) => {

@@ -23,13 +23,13 @@ test('shows what is left out of a service until the cluster agrees', { skip: wit
   await notice.waitFor()
   t.strictSame(await notice.locator('p, li').allInnerTexts(), [
     'Changes from Git are not in effect',
-    '1 change of commit 1b2c3d4e5f: waiting for the end of a freeze',
+    '1 change up to commit 1b2c3d4e5f: waiting for the end of a freeze',
     `${dev}/env/WORKERS`,
     'The next job after the freeze catches up.',
-    '2 changes of commit 9fceb02d0a: taken back by an abort or an undo',
+    '2 changes up to commit 9fceb02d0a: taken back by an abort or an undo',
     `${production}/env/WORKERS`,
     `${production}/env/<b>NEW`,
-    'Correct or revert the commit, or run the job with --overwrite.',
+    'Correct or revert the change in Git, or run the job with --overwrite.',
   ])
   await checkAccessibility(t, page, 'left out')
 

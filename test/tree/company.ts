@@ -15,7 +15,7 @@ export function tenantOf (name: string): string {
   return name.split(':')[0]!
 }
 
-/** The instances in `prod` reject such a value. */
+/** The instances of `prod/shop` reject such a value. */
 export function isBad (value: unknown): boolean {
   return String(value).includes('typo')
 }
@@ -44,7 +44,9 @@ export class Company {
     const { code, stderr } = await company.job('--force')
     assert.equal(code, 0, stderr)
     const onTrial = (changes: any[]) => changes.some(({ data }) => isBad(data)) ? 'reject' as const : undefined
-    for (const service of ['prod/shop', 'prod/mail']) await fleet.add(2, service, { name: service.slice(5), onTrial })
+    // The first wave lasts a minute, and goes to the larger program.
+    await fleet.add(3, 'prod/shop', { name: 'shop', onTrial })
+    await fleet.add(2, 'prod/mail', { name: 'mail' })
     await node.put(`${company.path('prod')}/protection`, { stages: [{ ring: '50%', seconds: 3600 }] })
     return company
   }
@@ -71,7 +73,7 @@ export class Company {
       const values = Object.fromEntries(own.map(([name, value]) => [name.split(':')[1], value]))
       return [`${tenant}/env.json`.replace(/^\//, ''), JSON.stringify({ FIXED: 0, ...values })]
     })
-    const settings = 'shared: [env]\nschemas: {env: {PORT: {not: {const: invalid}}}}'
+    const settings = `tenant: ${this.top}\nshared: [env]\nschemas: {env: {PORT: {not: {const: invalid}}}}`
     this.clone = this.repository.commit({ ...Object.fromEntries(files), '_tenant.yaml': settings, ...more })
   }
 
@@ -123,7 +125,7 @@ export class Company {
 
   async isDoomed (id: number): Promise<boolean> {
     const { changes } = (await this.#node.get(`/proposals/${id}`)).body
-    return changes.some(({ tenant, data }: any) => tenant.includes('/prod/') && isBad(data))
+    return changes.some(({ tenant, data }: any) => tenant.endsWith('/prod/shop') && isBad(data))
   }
 
   /** Ends the newest rollout that a job has started. */

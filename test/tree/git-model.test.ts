@@ -160,7 +160,9 @@ class Run {
     const written = keys.filter(differs)
       .filter((key) => changed.includes(key) || offered.includes(key) || (rolling.includes(key) && (aborts || joins)))
     const reported = this.#reportedFor(changed)
-    const isMixed = !joins && written.some(isProtected) && commit > this.#accepted + 1
+    const hasOthers = commit > this.#accepted + 1 ||
+      written.some((key) => rolling.includes(key) && !changed.includes(key))
+    const isMixed = !joins && written.some(isProtected) && hasOthers
     this.#accept(commit, [...changed, ...offered], written, isMixed)
     for (const key of reported) this.#writes.get(key)!.isUnreported = false
     if (aborts) seen.add('abort by a job')
@@ -187,7 +189,12 @@ class Run {
     const corrected = this.#takenBackWith(changed)
     const writes = corrected.map((key) => this.#writes.get(key))
     return keys.filter((key) => this.#repairs.get(key) === 'taken back' && !corrected.includes(key))
-      .filter((key) => this.#writes.get(key)!.isUnreported || writes.includes(this.#writes.get(key)))
+      .filter((key) => this.#mustReport(key) || writes.includes(this.#writes.get(key)))
+  }
+
+  #mustReport (key: string): boolean {
+    const { isAborted, isUnreported } = this.#writes.get(key)!
+    return isAborted && isUnreported
   }
 
   #changedIn (commit: number): string[] {

@@ -2,8 +2,10 @@
 import { appendFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
+import { run } from '../app/command.ts'
 import { containing, matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
+import { startPausingProxy } from '../support/pausing-proxy.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { Company } from './company.ts'
 
@@ -87,6 +89,8 @@ t.test('writes the tenants that a freeze does not reach, and keeps a default wit
   matches(t, { code, ...JSON.parse(stdout) }, { code: 1, changes: [{ key: 'PORT' }], deferred: [{ cause: 'frozen' }, { cause: 'frozen' }] })
   t.strictSame(await company.differences(), [':ZONE', 'prod/mail:ZONE', port])
   t.strictSame(await company.leftOut(), [':ZONE frozen', 'prod/mail:ZONE frozen', `${port} frozen`])
+  const exported = await run(t, ['export', company.top, company.clone, '--tree'], { CHANGEWELL_URL: node.url })
+  matches(t, exported, { code: 0, stderr: /lacks changes from Git that wait for a later job: .*PORT/ })
   company.commit({ [port]: 3 })
   matches(t, await company.job('--partial --dry-run'), { code: 1, stderr: containing('Incident 212') })
   await company.unfreeze('prod/shop')
@@ -105,18 +109,21 @@ t.test('writes around a schema violation and a temporary value, but no default t
   await company.endStarted(result)
   matches(t, await company.merge({ ':ZONE': 'CET' }, '--partial'), { code: 1, stderr: /together with the changes of \S+\/dev/ })
   t.strictSame(await company.differences(), [':ZONE', 'dev:PORT', 'dev:ZONE', 'prod/mail:PORT', 'prod/mail:USER'])
+  matches(t, await company.merge({ ':ZONE': 'UTC', 'dev:PORT': 2 }), { code: 1, stderr: /temporary values block/ })
+  t.strictSame(await company.differences(), ['prod/mail:PORT', 'prod/mail:USER'], 'also without --partial')
 })
 
 t.test('writes before it waits for the rollout of another team, and does not wait for a frozen one', async (t) => {
   const company = await create(t)
-  const other = await company.merge({ [port]: 2 })
+  const other = await company.merge({ [port]: 2, 'prod/mail:PORT': 2 })
   await company.freeze('prod/shop')
-  matches(t, await company.merge({ 'dev:PORT': 2 }, '--partial'), { code: 1, stderr: containing('Incident 212') })
+  matches(t, await company.merge({ 'dev:PORT': 2 }, '--partial'), { code: 1, stderr: /Incident 212/ })
   await company.unfreeze('prod/shop')
+  await waitFor(async () => (await company.rollouts())[0].state === 'running', 'the end of the pause', 120)
   company.commit({ 'dev:PORT': 3 })
   const job = company.start('--partial')
   await waitFor(() => job.output.stderr.includes('waits for its end'), 'the wait', 120)
-  t.strictSame(await company.differences(), [port])
+  t.strictSame(await company.differences(), ['prod/mail:PORT', port])
   await company.endStarted(other, 'abort')
   matches(t, await job.ended, { code: 0, stdout: containing(`taken back: ${company.printed(port)}`) })
 })
@@ -127,7 +134,7 @@ t.test('admits a revert during a freeze, but not together with a new value', asy
   await company.freeze('prod/shop')
   const reverted = { [host]: 'old', [user]: 'old', 'prod/shop:NEW': undefined }
   const frozen = { code: 1, stderr: containing('Incident 212') }
-  matches(t, await company.merge({ [host]: 'old' }), frozen)
+  matches(t, await company.merge({ [host]: 'old' }), { code: 1, stderr: /Incident 212.*A revert passes only if/s })
   matches(t, await company.merge({ ...reverted, [port]: 2 }), frozen)
   company.commit({ [port]: 1 })
   matches(t, await company.job('--dry-run'), { code: 0 })
@@ -151,6 +158,85 @@ t.test('admits the revert of several writes and of a deleted file, beside change
   await company.endStarted(result)
   t.strictSame(await company.differences(), ['dev:USER'])
   t.equal((await node.get(`${company.path('dev')}/collections/more/keys/a`)).body.data, 1)
+})
+
+t.test('writes no default without the aborted override that hides it, and deletes none before its default', async (t) => {
+  const company = await create(t)
+  await company.endStarted(await company.merge({ 'prod/shop:ZONE': 'GMT' }), 'abort')
+  await company.endStarted(await company.merge({ ':ZONE': 'CET' }))
+  t.strictSame(await company.differences(), [])
+  const { revision } = await company.endStarted(await company.merge({ ':ZONE': 'UTC' }))
+  await company.undo(revision)
+  matches(t, await company.merge({ 'prod/shop:ZONE': undefined }), { code: 1, stderr: containing(`--overwrite ${company.printed(':ZONE')}\n`) })
+})
+
+t.test('keeps keys together after two undos, and if all are secrets', async (t) => {
+  const company = await create(t)
+  const undo = ({ stdout }: { stdout: string }) => company.undo(Number(/changewell undo (\d+)/.exec(stdout)![1]))
+  const asksFor = (name: string) => ({ code: 1, stderr: new RegExp(`add: .*--overwrite ${company.printed(name)}\\b`) })
+  await company.merge({ 'dev:HOST': 'old', 'dev:USER': 'old', 'dev:API_TOKEN': 'example-1', 'dev:API_SECRET': 'example-1' })
+  const writes = [await company.merge({ 'dev:HOST': 'new', 'dev:USER': 'new' }), await company.merge({ 'dev:HOST': 'newer' })]
+  for (const write of writes.reverse()) await undo(write)
+  matches(t, await company.merge({ 'dev:USER': 'newer' }), asksFor('dev:HOST'))
+  company.commit({ 'dev:USER': 'new', 'dev:HOST': 'newest' })
+  matches(t, await company.job('--partial --dry-run'), asksFor('dev:USER'))
+  await company.merge({ 'dev:HOST': 'old', 'dev:USER': 'old' })
+  await undo(await company.merge({ 'dev:API_TOKEN': 'example-2', 'dev:API_SECRET': 'example-2' }))
+  company.commit({ 'dev:API_TOKEN': 'example-1' })
+  matches(t, await company.job('--partial --dry-run'), asksFor('dev:API_SECRET'))
+})
+
+t.test('does not delete a renamed tenant while it cannot create the new one', async (t) => {
+  const company = await create(t)
+  company.commit({}, { 'old/env.json': '{"PORT":1}' })
+  await company.job()
+  rmSync(join(company.repository.path, 'old'), { recursive: true })
+  company.commit({ 'dev:PORT': 2 }, { 'new/env.json': '{"PORT":"invalid"}' })
+  matches(t, await company.job('--partial'), { code: 1, stderr: /old: it must be written together with the changes of \S+\/new/ })
+  t.strictSame([(await node.get(company.path('old'))).status, await company.differences()], [200, []])
+})
+
+t.test('fails for the work of a team that it has taken over, but not for the own typo of a team', async (t) => {
+  const company = await create(t)
+  await company.merge({ 'prod/mail:PORT': 2, [host]: 'new' })
+  await company.endStarted(await company.merge({ [host]: 'typo' }))
+  matches(t, await company.merge({ 'dev:PORT': 2 }), { code: 1, stderr: containing(`add: --overwrite ${company.printed('prod/mail:PORT')}\n`) })
+})
+
+t.test('offers an aborted new file again with its next key', async (t) => {
+  const company = await create(t)
+  company.commit({ [port]: 2 }, { 'prod/shop/db.json': '{"HOST":"a"}' })
+  await company.endStarted(await company.job(), 'abort')
+  company.commit({}, { 'prod/shop/db.json': '{"HOST":"a","TLS":true}' })
+  matches(t, await company.endStarted(await company.job()), { state: 'applied', changeCount: 4 })
+})
+
+t.test('remembers --overwrite until the end of a freeze, and admits two reverts of one key', async (t) => {
+  const company = await create(t)
+  await company.merge({ 'dev:PORT': 2 })
+  await company.merge({ 'dev:PORT': 3 })
+  await company.freeze('dev')
+  for (const value of [2, 1]) matches(t, await company.merge({ 'dev:PORT': value }), { code: 0 })
+  await company.emergency('dev:PORT', 8)
+  t.equal((await company.merge({ 'dev:PORT': 4 }, `--partial --overwrite ${company.printed('dev:PORT')}`)).code, 1)
+  await company.unfreeze('dev')
+  t.strictSame([(await company.merge({}, '--partial')).code, await company.differences()], [0, []])
+})
+
+t.test('asks after the undo of a renewed rollout, although the first one was aborted', async (t) => {
+  const company = await create(t)
+  const { id } = await company.endStarted(await company.merge({ [host]: 'new', [user]: 'new', 'dev:PORT': 2 }), 'abort')
+  const { revision } = await company.end((await node.post(`/proposals/${id}/renew`, {})).body.id)
+  await node.post(`/changes/${revision}/undo`, { tenant: `${company.top}/prod/shop` })
+  matches(t, await company.merge({ [host]: 'newer' }), { code: 1, stderr: containing(`--overwrite ${company.printed(user)}`) })
+})
+
+t.test('sees no conflict in a rollout that ends just before its abort', async (t) => {
+  const company = await create(t)
+  const earlier = await company.merge({ [host]: 'new' })
+  const url = await startPausingProxy(t, node.url, '/abort', () => company.endStarted(earlier))
+  await company.endStarted(await company.merge({ [host]: 'newer' }, `--url ${url}`))
+  t.strictSame(await company.differences(), [])
 })
 
 t.test('forgets a tenant that the repository leaves to others', async (t) => {

@@ -45,14 +45,14 @@ t.test('lists an undone commit and reports it to a team, until Git reverts it', 
   t.strictSame(await leftOut(top), { ...agreement, items: names.map((name) => ({ ...name, commit: head(), reason: 'taken-back' })) })
   await waitFor(() => messages('left-out').length > 0, 'the message', 60)
   t.equal(messages('left-out')[0].summary, `Changes from Git are left out in ${team}\n` +
-    `3 changes of commit ${head().slice(0, 10)}: taken back by an abort or an undo\n` +
-    `  ${top}/env/K, ${team}/env/NEW, ${team}/env/OLD\n  Correct or revert the commit, or run the job with --overwrite.`)
+    `3 changes up to commit ${head().slice(0, 10)}: taken back by an abort or an undo\n` +
+    `  ${top}/env/K, ${team}/env/NEW, ${team}/env/OLD\n  Correct or revert the change in Git, or run the job with --overwrite.`)
   t.notMatch((await run(t, ['history', top], settingsOf(admin))).stdout, 'Git', 'a pipe gets only the history')
   const command = `${process.execPath} ${program()} history ${team}`
   const { stdout } = await promisify(execFile)('script', ['--quiet', '--return', '--command', command, '/dev/null'], {
     env: { PATH: process.env.PATH, NO_COLOR: '1', ...settingsOf(admin) },
   })
-  t.match(stdout, /^Changes from Git are not in effect:\s+3 changes of commit /)
+  t.match(stdout, /^Changes from Git are not in effect:\s+3 changes up to commit /)
 
   await job(first, '--delete')
   t.strictSame(await leftOut(top), agreement)

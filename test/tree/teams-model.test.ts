@@ -54,18 +54,28 @@ class Run {
     this.#commits.push({ changed: [], values: company.head })
   }
 
-  async step (): Promise<void> {
+  /** Each run has all kinds of events, in another order. */
+  async play (): Promise<void> {
     const random = this.#random
-    const lost = this.#losses.flatMap(({ values }) => Object.keys(values))
-    await random.weighted<() => Promise<unknown>>([
-      [8, () => this.#job(this.#commit(this.#newValues()))],
-      [3, async () => { this.#commit(this.#newValues()); await this.#job(this.#commit(this.#newValues())) }],
-      [lost.length > 0 ? 10 : 0, () => this.#change(random.pick(lost))],
-      [this.#commits.length > 1 ? 2 : 0, () => this.#revert()],
-      [4, () => this.#undo()],
-      [1, () => this.#emergency(random.pick(keys))],
-      [5, () => this.#frozen === null ? this.#freeze(random.pick(teams)) : this.#unfreeze()],
-    ])()
+    const merge = () => this.#job(this.#commit(this.#newValues()))
+    const mergeTwo = () => { this.#commit(this.#newValues()); return merge() }
+    const correct = () => this.#change(random.pick([...this.#losses.flatMap(({ values }) => Object.keys(values)), ':HOST']))
+    const switchFreeze = () => this.#frozen === null ? this.#freeze(random.pick(teams)) : this.#unfreeze()
+    await this.#typo()
+    await this.#undo()
+    const events = [
+      merge, merge, merge, mergeTwo, mergeTwo, correct, correct, switchFreeze, switchFreeze,
+      () => this.#revert(), () => this.#undo(), () => this.#emergency(random.pick(keys)),
+    ]
+    for (const event of random.shuffled(events)) await event()
+  }
+
+  /** A typo and the work of another team share a rollout. A third team merges before the correction. */
+  async #typo (): Promise<void> {
+    this.#commit({ 'prod/mail:PORT': `v${++this.#count}` })
+    await this.#job(this.#commit({ 'prod/shop:HOST': `typo${++this.#count}`, 'prod/shop:USER': `v${++this.#count}` }))
+    await this.#change('dev:PORT')
+    if (this.#random.percent(70)) await this.#change('prod/shop:HOST')
   }
 
   /** A person lets the folder win everywhere. */
@@ -83,7 +93,7 @@ class Run {
     const names = random.shuffled(keysOf(team)).slice(0, random.between(1, 3))
     if (random.percent(20)) names.push(random.pick(keysOf('')))
     const values: Values = Object.fromEntries(names.map((name) => [name, random.percent(10) ? undefined : `v${++this.#count}`]))
-    if (team !== 'dev' && random.percent(30)) values[names[0]!] = `typo${++this.#count}`
+    if (team === 'prod/shop' && random.percent(50)) values[names[0]!] = `typo${++this.#count}`
     return values
   }
 
@@ -128,6 +138,7 @@ class Run {
 
     for (const key of written) assert.equal(live[key], company.head[key], `${key} gets only the value of the newest commit`)
     this.#checkTogether(changed, before)
+    this.#checkInherited(before)
     this.#checkLosses(written, choice)
     if (!isPartial && /nothing was written|is frozen/.test(result.stderr)) assert.deepEqual(written, [])
     if (isPartial && !isAborted) this.#checkIndependent(changed, before, result)
@@ -145,8 +156,9 @@ class Run {
     if (/Only this job fails/.test(output)) seen.add('reported loss')
 
     const options = [...output.matchAll(/folder, add: (.*)/g)].map(([, text]) => text).join(' ')
-    if (options === '' || choice !== '' || this.#random.percent(40)) return
+    if (options === '' || choice !== '') return
     seen.add(/write that was undone/.test(output) ? 'choice after an undo' : 'choice after an emergency')
+    if (this.#random.percent(30)) return
     await this.#job([], options)
   }
 
@@ -164,25 +176,30 @@ class Run {
       const [id] = idsOf(/Rollout (\d+) (?:has started|changes the same)/g)
       if (id === undefined) return { result: result!, isAborted }
       ended.add(id)
-      const { state, revision, changes } = await this.#company.end(id, this.#random.percent(12) ? 'abort' : 'finish')
+      const { state, revision, changes, events } = await this.#company.end(id, this.#random.percent(12) ? 'abort' : 'finish')
       this.log.push(`rollout ${id} is ${state}`)
       if (state === 'applied') this.#lastRollout = revision
       if (state === 'applied') continue
       isAborted = true
-      this.#lose(keys.filter((name) => changes.some((each: any) => this.#company.printed(name) === `${each.tenant}/env/${each.key}`)), false)
+      const printed = changes.map(({ tenant, key }: any) => `${tenant}/env/${key}`)
+      const failedTeam = events.at(-1).failedTenant?.slice(this.#company.top.length + 1)
+      this.#lose(keys.filter((name) => printed.includes(this.#company.printed(name))), false, failedTeam)
     }
   }
 
-  #lose (names: string[], isUndone: boolean): void {
+  #lose (names: string[], isUndone: boolean, failedTeam?: string): void {
     const values = this.#company.head
     const commits = new Set(names.map((name) => this.#commits.findLastIndex(({ changed }) => changed.includes(name))))
     const isNew = (name: string): boolean => !this.#losses.some((loss) => name in loss.values)
     const isSilent = !isUndone && commits.size > 1 && names.every(isNew)
+    const isOwnTypo = (part: string[]): boolean => part.every((name) => tenantOf(name) === failedTeam)
     const defaults = names.filter((name) => tenantOf(name) === '')
     // A default connects all services.
     const parts = defaults.length > 0 ? [names] : teams.map((team) => names.filter((name) => tenantOf(name) === team))
     this.#losses = this.#losses.filter((loss) => !names.some((name) => name in loss.values))
-    for (const part of parts) if (part.length > 0) this.#losses.push({ values: pick(values, part), isUndone, isSilent })
+    for (const part of parts.filter(({ length }) => length > 0)) {
+      this.#losses.push({ values: pick(values, part), isUndone, isSilent: isSilent && !isOwnTypo(part) })
+    }
   }
 
   /** After any job, each service has all changes of the newest commit or none. */
@@ -192,6 +209,16 @@ class Run {
     for (const team of teams) {
       const arrivals = needed.filter((name) => [team, ''].includes(tenantOf(name))).map((name) => this.#live[name] === head[name])
       assert.ok(new Set(arrivals).size <= 1, `${team} has a part of the commit`)
+    }
+  }
+
+  /** A job gives a service no value of HOST that no commit gives it. The values of people do not count. */
+  #checkInherited (before: Values): void {
+    for (const team of teams) {
+      const hostIn = (values: Values): unknown => values[`${team}:HOST`] ?? values[':HOST']
+      const host = hostIn(this.#live)
+      if (host === hostIn(before) || this.#emergencies.has(host)) continue
+      assert.ok(this.#commits.some(({ values }) => hostIn(values) === host), `${team} reads ${host}`)
     }
   }
 
@@ -237,7 +264,8 @@ class Run {
   }
 
   async #undo (): Promise<void> {
-    if (this.#undoable === null) await this.#job(this.#commit(this.#newValues()))
+    const team = this.#random.pick(teams)
+    await this.#job(this.#commit({ [`${team}:HOST`]: `v${++this.#count}`, [`${team}:USER`]: `v${++this.#count}` }))
     if (this.#undoable === null) return
     const { revision, before } = this.#undoable
     this.#undoable = null
@@ -246,7 +274,8 @@ class Run {
     this.#live = await this.#company.live()
     if (status !== 200) return
     this.#lose(Object.keys(before), true)
-    await this.#change(this.#random.pick(this.#random.percent(50) ? Object.keys(before) : keys))
+    await this.#change(`${this.#random.pick(teams)}:PORT`)
+    if (this.#random.percent(70)) await this.#change(this.#random.pick(Object.keys(before)))
   }
 
   async #emergency (name: string): Promise<void> {
@@ -276,13 +305,13 @@ class Run {
   }
 }
 
-t.jobs = 4
+t.jobs = 3
 
-await Promise.all([...seeds(4)].map((seed) => t.test(`a green job leaves a state from Git, with seed ${seed}`, async (t) => {
+await Promise.all([...seeds(3)].map((seed) => t.test(`a green job leaves a state from Git, with seed ${seed}`, async (t) => {
   const company = await Company.create(t, node, Object.fromEntries(keys.map((key) => [key, 'first'])))
   const run = new Run(company, new Random(seed))
   try {
-    for (let step = 0; step < 14; step++) await run.step()
+    await run.play()
     await run.finish()
     t.pass('keeps the promises')
   } catch (error) {

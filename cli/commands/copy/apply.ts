@@ -345,6 +345,8 @@ function planWrite ({ send, options, isShown, warnings }: Job, prepared: Prepare
     const isBrief = isShown && !options.json && options.format === 'text'
     const output = options.json ? stdout : outputOf(options)
     output.write(isBrief ? `${outcomeOf(prepared, written, options)}\n` : report(prepared, written, options, warnings))
+    // A confirmation of the earlier values would look like one of the commit.
+    if (written === null && prepared.plan.deferred.length > 0) return { type: 'done' }
     const listUnchanged = async (): Promise<UnchangedValue[]> => listCommon(prepared)
     return { type: 'applied', write: { tenant: prepared.folder.top, ...written, listUnchanged } }
   }

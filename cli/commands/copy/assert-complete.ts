@@ -19,8 +19,6 @@ export async function assertComplete (call: Call, last: Prepared, options: { all
   if (dropped.some((each) => !own.includes(each))) reasons.push(droppedText(dropped))
   if (deferred.length > 0) reasons.push(deferredText(deferred))
   else if (blocked.length > 0) reasons.push(blockedText(blocked))
-  if (dropped.length > 0) {
-    await recordReport(call, marking!, dropped.map((each) => writeIdOf(each.commit, each.previousRevision)))
-  }
+  if (dropped.length > 0) await recordReport(call, marking!, dropped.map(writeIdOf))
   if (reasons.length > 0) throw new ExplainedError(reasons.join('\nAlso, '))
 }

@@ -25,6 +25,7 @@ import { mayInherit, warnOfOmittedInheritance } from '../../api/omitted-inherita
 import { readTree, type Collection, type Tree } from '../../tree/tree.ts'
 import { writeFolder } from '../../tree/write-folder.ts'
 import { Opener, unsealOption, warnIfPublic, type UnsealOptions } from '../../sealing/opener.ts'
+import { warnOfWaitingChanges } from './waiting-warning.ts'
 
 interface Options extends UnsealOptions, NestOptions {
   url: string
@@ -81,6 +82,7 @@ async function exportTree (tenant: string, path: string, options: Options, comma
   const [top] = [...tree.keys()] as [string]
   if (await mayInherit(send, top)) warnOfOmittedInheritance('the folder', top)
   await pending?.warn([{ tenant: top, hasChildren: true }])
+  if (at === undefined) await warnOfWaitingChanges(send, top)
   for (const file of removed) stdout.write(`Removed ${escapeLine(file)}.\n`)
   stdout.write(`Saved ${countText(values.length - temporary, 'key')} of ${countText(saved.size, 'tenant')} in ${path}.\n`)
 }

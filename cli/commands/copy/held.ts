@@ -55,7 +55,8 @@ export function droppedText (dropped: HeldChange[]): string {
     'earlier changes are not in effect. They were taken back together with others, so their authors may not know it. ' +
       'Only this job fails for them.',
     ...heldLines(dropped).map(escapeLine),
-    `To write them again, add: ${overwriteOptions(dropped)}`,
+    'If the failure of another service has caused an abort, they return with its correction.',
+    `To write them now, add: ${overwriteOptions(dropped)}`,
   ].join('\n')
 }
 

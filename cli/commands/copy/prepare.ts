@@ -20,14 +20,13 @@ import { findDroppedFields } from '../../tree/dropped-fields.ts'
 import { deletionDoubt, ignoredWarnings, placeDoubt } from '../../tree/doubts.ts'
 import type { StoredMark } from '../../tree/mark.ts'
 import { entriesOfGoneTenant, isNamed, Merge } from '../../tree/merge.ts'
-import { findTakenBack } from '../../tree/taken-back.ts'
-import { findAborts } from './find-aborts.ts'
 import { addAuthors, assertNoConflicts } from './held.ts'
 import { fetchMark, markingOf, type MarkOptions } from './marking.ts'
-import { deferObstacles } from './partial.ts'
+import { deferBlocked, deferObstacles } from './partial.ts'
 import type { Prepared, Source } from './prepared.ts'
+import { readTakenBack } from './read-taken-back.ts'
 import { comparePending, listPending, type Pending } from './pending.ts'
-import { deferredChangesOf, isRemoval, planChanges, type PlannedChange } from '../../tree/plan.ts'
+import { deferredChangesOf, isRemoval, planChanges, type HeldChange, type PlannedChange } from '../../tree/plan.ts'
 import { readFolder, type Folder, type LayoutOptions } from '../../tree/read-folder.ts'
 import { expressionWarning } from '../../tree/spring-repository.ts'
 import { readTree, Tree } from '../../tree/tree.ts'
@@ -152,11 +151,7 @@ async function compare (
     const isLeftAlone = (change: Change): boolean => hasMark && each.state !== 'open' && merge.isUnchangedInFolder(change)
     pending.push(await comparePending(send, each, folder, deletes || (hasMark && each.state !== 'open'), isLeftAlone))
   }
-  const rolling = rollingKeys(pending)
-  const takenBack = hasMark ? findTakenBack(marking!.entries!, folder, current, rolling) : []
-  const aborts = await findAborts(send, top, takenBack)
-  for (const write of takenBack) merge.decide(write, aborts.get(write) ?? null)
-  const hold = checkout === null ? undefined : (changes: PlannedChange[]) => merge.hold(changes, rolling)
+  const hold = checkout === null ? undefined : await holdOf(send, merge, pending)
   const plan = planChanges(folder.tree, folder.unmanaged.omitFrom(current), { deletes, parents, hold })
   await addAuthors(callOf(send), plan.held)
   // A deleted tenant has no other part to write, and its hidden mark must stay for an undo.
@@ -164,12 +159,21 @@ async function compare (
   const warnings = plan.changes.length === 0 ? [] : await checkValues(options.url, plan.changes, [{ tenant: top }])
   warnings.push(...await findDroppedFields(send, top, plan.changes, current))
   const prepared = { folder, checkout, marking, merge, current, plan: { ...plan, warnings }, pending }
-  return options.partial ? await deferObstacles(send, prepared, options) : prepared
+  if (options.partial) return await deferObstacles(send, prepared, options)
+  return checkout === null || options.check ? prepared : deferBlocked(prepared)
 }
 
-/** A change of such a key stays in the plan, which joins, awaits or aborts the rollout. */
-function rollingKeys (pending: Pending[]): Set<string> {
-  return new Set(pending.filter(isRolling).flatMap(({ touched }) => [...touched]))
+/** Returns the function that selects the changes which `--git` leaves out. */
+async function holdOf (
+  send: StreamCall, merge: Merge, pending: Pending[]
+): Promise<(changes: PlannedChange[]) => HeldChange[]> {
+  // A change of such a key stays in the plan, which joins, awaits or aborts the rollout.
+  const rolling = new Set(pending.filter(isRolling).flatMap(({ touched }) => [...touched]))
+  const takenBack = merge.state.entries === null ? new Map() : await readTakenBack(send, merge, rolling)
+  return (changes) => {
+    merge.decide(changes, takenBack)
+    return merge.hold(changes, rolling)
+  }
 }
 
 async function missingParents (send: StreamCall, tenant: string): Promise<string[]> {

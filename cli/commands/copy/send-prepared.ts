@@ -2,20 +2,22 @@
 import { keyOf } from '../../../formats/mark/item.ts'
 import { callOf, isRejection, type StreamCall } from '../../api/call.ts'
 import { isSubmission, type SubmitOptions } from '../../api/post-write.ts'
+import { hashIn } from '../../tree/items.ts'
 import type { MergeState } from '../../tree/merge.ts'
 import { markAfter, markWithout } from '../../tree/next-mark.ts'
-import { deferredChangesOf } from '../../tree/plan.ts'
+import { deferredChangesOf, type PlannedChange } from '../../tree/plan.ts'
 import { sendPlan, type Sent } from '../../tree/send-plan.ts'
 import { markChangeOf, storeMark } from './marking.ts'
 import type { Pending } from './pending.ts'
 import type { Prepared } from './prepared.ts'
 
 function stateOf ({ merge, plan, marking }: Prepared, isRollout = false): MergeState {
-  const hasWaited = plan.changes.some((change) => {
-    const [, commit] = marking!.waiting.get(keyOf(change)) ?? []
-    return commit !== undefined && commit !== merge.commit
-  })
-  return markAfter(merge, plan, marking!.revision, isRollout && (marking!.skipsCommits || hasWaited))
+  const isOfEarlierCommit = (change: PlannedChange): boolean => {
+    const [, waitingCommit = merge.commit] = marking!.waiting.get(keyOf(change)) ?? []
+    return waitingCommit !== merge.commit || merge.isRolling(change)
+  }
+  const isMixed = isRollout && (marking!.skipsCommits || plan.changes.some(isOfEarlierCommit))
+  return markAfter(merge, plan, marking!.revision, isMixed && merge.commit !== '')
 }
 
 /** Replaces the mark if the command itself writes nothing. */
@@ -31,7 +33,17 @@ export function sendPrepared (
   const mark = dryRun || marking === null ? undefined : markChangeOf(marking, stateOf(prepared, isSubmission(options)))
   const commit = checkout === null ? undefined : { id: checkout.id, url: checkout.url }
   const message = options.message ?? checkout?.subject
-  return sendPlan(send, plan.changes, { ...options, message, folder, dryRun, commit, mark })
+  return sendPlan(send, plan.changes, { ...options, message, folder, dryRun, commit, mark }).catch((error: unknown) => {
+    if (isRejection(error, 'TENANT_FROZEN') && hasRevertedChange(prepared)) error.message += revertAdvice
+    throw error
+  })
+}
+
+const revertAdvice = '\nA revert passes only if it takes back all that a write has changed in a tenant, and nothing else. ' +
+  'One write can have several commits. To see the writes and their undos, run: changewell history TENANT'
+
+function hasRevertedChange ({ merge, plan, folder }: Prepared): boolean {
+  return plan.changes.some((change) => merge.entryOf(change)[1] === hashIn(folder.tree, change))
 }
 
 /**
