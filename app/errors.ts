@@ -342,6 +342,12 @@ export const errors: ErrorTable = {
     detail: ({ limit }) => `This undo exceeds the limit of ${limit}. Nothing was written. Revert single collections or child tenants instead.`,
     example: { limit: '20000 changes' },
   },
+  REVERT_REFUSED: {
+    status: 409,
+    title: 'Revert refused',
+    detail: ({ reason }) => `This import cannot pass as a revert, because ${reason}. Nothing was written. Remove "isRevert", or undo the write.`,
+    example: { reason: 'no undo returns to earlier values with exactly these changes' },
+  },
   PROMOTION_TOO_LARGE: {
     status: 422,
     title: 'Promotion too large',

@@ -73,6 +73,7 @@ export interface Problems {
   TIME_TRIMMED: { time: string, oldest: string | null }
   REVERT_TOO_LARGE: { limit: string }
   UNDO_TOO_LARGE: { limit: string }
+  REVERT_REFUSED: { reason: string }
   PROMOTION_TOO_LARGE: { limit: string }
   REVISION_AHEAD: { since: number, revision: number }
   HISTORY_GONE: { firstRevision: number }

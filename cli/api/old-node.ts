@@ -56,6 +56,11 @@ function unknownFieldOf (error: unknown): string | undefined {
   return isUnknown ? field?.split('/').at(-1) : undefined
 }
 
+/** An import can be a revert since 0.5.0. */
+export function lacksReverts (error: unknown): boolean {
+  return unknownFieldOf(error) === 'isRevert'
+}
+
 /** The types of changes that an import of 0.2.0 can have. */
 const earlyChangeTypes = ['put', 'delete', 'tenant-create', 'collection-create']
 

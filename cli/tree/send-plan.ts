@@ -6,7 +6,7 @@ import { jsonWith } from '../../model/json/raw-json.ts'
 import { splitContent, type MarkChange } from '../../model/mark.ts'
 import { describeViolation, type Violation, type Violations } from '../../model/schema-violation.ts'
 import { isRejection, RejectedError, type StreamCall } from '../api/call.ts'
-import { explainMissingRings, explainOldNode, lacksChangeType, oldNodeTexts } from '../api/old-node.ts'
+import { explainMissingRings, explainOldNode, lacksChangeType, lacksReverts, oldNodeTexts } from '../api/old-node.ts'
 import { subjectOf } from './describe-plan.ts'
 import { requestText, type PlannedChange } from './plan.ts'
 import type { Folder } from './read-folder.ts'
@@ -40,7 +40,9 @@ export class RefusedPlanError extends ExplainedError {}
 const violationRequestsMax = 20
 
 /** The caller handles these rejections. */
-const passedCodes = ['STAGES_REQUIRED', 'TENANT_FROZEN', 'ROLLOUT_CONFLICT', 'MARK_CHANGED', 'MARK_LIMIT_REACHED']
+const passedCodes = [
+  'STAGES_REQUIRED', 'TENANT_FROZEN', 'REVERT_REFUSED', 'ROLLOUT_CONFLICT', 'MARK_CHANGED', 'MARK_LIMIT_REACHED',
+]
 
 /**
  * Makes all changes in one atomic write, or asks whether the cluster would accept them.
@@ -76,8 +78,7 @@ async function sendAsRevert (
   try {
     return { ...await sendPlan(send, changes, { ...direct, isRevert: true }) as Import, isRevert: true }
   } catch (error) {
-    // A node of release 0.4.0 names the same field, because it does not know it.
-    throw isRejection(error, 'INVALID_FIELD') && error.problem.field === '/isRevert' ? refusal : error
+    throw isRejection(error, 'REVERT_REFUSED') || lacksReverts(error) ? refusal : error
   }
 }
 

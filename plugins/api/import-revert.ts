@@ -1,7 +1,7 @@
 /* The field `isRevert` of an import. */
 import type { FastifyRequest } from 'fastify'
 import { Type } from '../../lib/schema-type.ts'
-import { invalidField, Problem, type ProblemCode } from '../../model/problem.ts'
+import { Problem, type ProblemCode } from '../../model/problem.ts'
 import { writeOf } from '../../model/proposal-record.ts'
 import { findUndoneWrites, undoneWritesMax } from '../../storage/plan/undone-writes.ts'
 import { isSubmission, type Submission } from '../proposals/submit.ts'
@@ -12,7 +12,7 @@ export const isRevert = Type.Optional(Type.Boolean({
   description: `States that the changes only take back up to ${undoneWritesMax} earlier writes, ` +
     'in the changed tenants and their descendants. If undos would make the same changes, and would only return to ' +
     'earlier values, the import passes protections and freezes like them. Otherwise, it fails with the code ' +
-    '`INVALID_FIELD`. Also requires `read`, and the names of tenants instead of their ids.',
+    '`REVERT_REFUSED`. Also requires `read`, and the names of tenants instead of their ids.',
 }))
 
 const undoRefusals: ProblemCode[] = ['UNDO_CONFLICT', 'UNDO_TOO_LARGE', 'REVISION_TRIMMED', 'REVISION_LOST']
@@ -20,11 +20,11 @@ const undoRefusals: ProblemCode[] = ['UNDO_CONFLICT', 'UNDO_TOO_LARGE', 'REVISIO
 /**
  * Lets a write pass protections and freezes. Needs a turn.
  *
- * @throws Problem INVALID_FIELD, FORBIDDEN
+ * @throws Problem REVERT_REFUSED, FORBIDDEN
  */
 export async function admitRevert (request: FastifyRequest & { body: Submission }, write: WriteRequest): Promise<void> {
   const app = request.server
-  if (isSubmission(request.body)) throw invalidField('/isRevert', 'cannot be combined with a proposal or a rollout')
+  if (isSubmission(request.body)) throw new Problem('REVERT_REFUSED', { reason: 'it asks for a proposal or a rollout' })
   app.prepareWrite(request, write)
   await app.raft.readBarrier()
   const access = app.access.of(request)
@@ -40,7 +40,7 @@ export async function admitRevert (request: FastifyRequest & { body: Submission 
     throw error
   })
   if (writes === null) {
-    throw invalidField('/isRevert', 'is true, but no undo returns to earlier values with exactly these changes')
+    throw new Problem('REVERT_REFUSED', { reason: 'no undo returns to earlier values with exactly these changes' })
   }
   write.isRepair = true
   // A write can end only one proposal or rollout.

@@ -234,6 +234,10 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     await client.post('/changes', { changes })
     return client.post('/tenants/acme/revert', { revision: 2 })
   },
+  async REVERT_REFUSED (t) {
+    const client = await startNodeWithCollection(t)
+    return client.post('/imports', { changes: [{ tenant: 'acme', collection: 'settings', key: 'new', data: 1 }], isRevert: true })
+  },
   async UNDO_TOO_LARGE (t) {
     const client = await startNodeWithCollection(t)
     for (const key of 'abcdefghi') await client.put(`${keysPath}/${key}`, { data: 'x'.repeat(4_000_000) })

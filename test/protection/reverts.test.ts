@@ -6,7 +6,7 @@ import { matches } from '../support/matches.ts'
 const { node, admin, create, write, valueOf } = await startTeam(t)
 
 const revert = (changes: object[], fields = {}, caller = admin) => node.post('/imports', { changes, isRevert: true, ...fields }, caller)
-const refused = { status: 400, body: { code: 'INVALID_FIELD', field: '/isRevert' } }
+const refused = { status: 409, body: { code: 'REVERT_REFUSED' } }
 const service = `${production}/shop`
 const inService = { tenant: service, collection: 'env' }
 
