@@ -12,7 +12,8 @@ export const isRevert = Type.Optional(Type.Boolean({
   description: `States that the changes only take back up to ${undoneWritesMax} earlier writes, ` +
     'in the changed tenants and their descendants. If undos would make the same changes, and would only return to ' +
     'earlier values, the import passes protections and freezes like them. Otherwise, it fails with the code ' +
-    '`REVERT_REFUSED`. Also requires `read`, and the names of tenants instead of their ids.',
+    '`REVERT_REFUSED`. Also requires `read`, and the names of tenants instead of their ids. ' +
+    'Like an undo, it cannot have an idempotency key.',
 }))
 
 const undoRefusals: ProblemCode[] = ['UNDO_CONFLICT', 'UNDO_TOO_LARGE', 'REVISION_TRIMMED', 'REVISION_LOST']
@@ -25,6 +26,10 @@ const undoRefusals: ProblemCode[] = ['UNDO_CONFLICT', 'UNDO_TOO_LARGE', 'REVISIO
 export async function admitRevert (request: FastifyRequest & { body: Submission }, write: WriteRequest): Promise<void> {
   const app = request.server
   if (isSubmission(request.body)) throw new Problem('REVERT_REFUSED', { reason: 'it asks for a proposal or a rollout' })
+  // The retry of an applied revert would be refused here, and would never get its first outcome.
+  if (request.headers['idempotency-key'] !== undefined) {
+    throw new Problem('REVERT_REFUSED', { reason: 'it has the header Idempotency-Key' })
+  }
   app.prepareWrite(request, write)
   await app.raft.readBarrier()
   const access = app.access.of(request)

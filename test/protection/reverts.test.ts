@@ -28,6 +28,12 @@ t.test('refuses a part of a write, a further change, a temporary value and an ol
   t.strictSame([await valueOf(production, 'A'), await valueOf(production, 'OLD')], [2, 3])
 })
 
+t.test('refuses an idempotency key, because a retry would not get the first outcome', async (t) => {
+  const changes = [put('A', 1), put('B', 1)]
+  matches(t, await revert(changes, {}, { ...admin, 'idempotency-key': 'one' } as typeof admin), refused)
+  t.equal(await valueOf(production, 'A'), 2)
+})
+
 t.test('needs the role read, and for a write also the role write', async (t) => {
   const changes = [put('A', 1), put('B', 1)]
   const reader = await create('reader', { read: [production] })

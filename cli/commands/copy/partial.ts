@@ -180,5 +180,5 @@ export function deferredText (deferred: DeferredUnit[]): string {
     const fact = reason.replace(/^nothing was written(, because |\.\n)| Nothing was written\./, '')
     return `${escapeLine(tenantsOf(changes).join(', '))}: ${fact}`
   })
-  return `these tenants get their changes only with a job after the cause has ended:\n${parts.join('\n')}`
+  return `these tenants do not get their changes. Fix the cause, and run the job again:\n${parts.join('\n')}`
 }
