@@ -4,6 +4,7 @@
  */
 
 import { ExplainedError } from '../lib/explained-error.ts'
+import { isServiceVariable } from '../lib/service-variables.ts'
 
 export type Environment = Record<string, string | undefined>
 
@@ -45,8 +46,9 @@ export function variableName (name: string): string {
 /** Returns the texts of the settings that the environment sets, by name. */
 export function textsOf (settings: Settings, environment: Environment): Record<string, string> {
   return Object.fromEntries(Object.keys(settings).flatMap((name) => {
-    const text = environment[variableName(name)]
-    return text === undefined ? [] : [[name, text]]
+    const variable = variableName(name)
+    const text = environment[variable]
+    return text === undefined || isServiceVariable(variable, environment) ? [] : [[name, text]]
   }))
 }
 
@@ -77,11 +79,11 @@ export function checkVariables (
     if (visible !== variable && visible.startsWith(prefix)) {
       faults.push(`${visible}: an invisible character precedes the name. Save the environment file without a byte order mark and lines of spaces.`)
     }
-    if (!variable.startsWith(prefix) || known.has(variable)) continue
+    if (!variable.startsWith(prefix) || known.has(variable) || isServiceVariable(variable, environment)) continue
     const suggestion = nearest(variable, known)
     faults.push(`${variable}: unknown setting.${suggestion === undefined ? '' : ` Did you mean ${suggestion}?`}`)
   }
-  if (faults.length > 0) throw new SettingsError(isSetByKubernetes(environment) ? [...faults, kubernetesHint] : faults)
+  if (faults.length > 0) throw new SettingsError(faults)
 }
 
 /** Describes the valid values, such as `an integer from 0 to 65535`. */
@@ -112,13 +114,6 @@ function whiteSpace ({ allowsWhiteSpace = false }: Setting, text: string): strin
   if (text !== text.trim()) return 'Remove the white space at its start or end.'
   // eslint-disable-next-line no-control-regex
   return /[\u0000-\u001f\u007f]/.test(text) ? 'Remove its control characters.' : null
-}
-
-const kubernetesHint = 'Kubernetes sets such variables for a Service named changewell. ' +
-  'Set enableServiceLinks: false in the pod spec.'
-
-function isSetByKubernetes (environment: Environment): boolean {
-  return environment.CHANGEWELL_SERVICE_HOST !== undefined || environment.CHANGEWELL_PORT?.startsWith('tcp:') === true
 }
 
 function nearest (variable: string, known: Iterable<string>): string | undefined {

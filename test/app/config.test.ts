@@ -102,9 +102,44 @@ test('rejects unknown variables, and suggests similar names', async (t) => {
     ['CHANGEWELL_: unknown setting.', 'CHANGEWELL_SOMETHING_ELSE: unknown setting.'])
 })
 
-test('explains the variables that Kubernetes sets for a Service named changewell', async (t) => {
-  const faults = faultsOf({ CHANGEWELL_SERVICE_HOST: '10.0.0.1', CHANGEWELL_PORT: 'tcp://10.0.0.1:9000' })
-  t.match(faults.at(-1), /enableServiceLinks: false/)
+/** The variables that a kubelet sets for a Service with one named port. */
+function serviceVariables (service: string, ip: string, protocol: string): Record<string, string> {
+  const name = service.toUpperCase().replaceAll('-', '_')
+  const url = `${protocol}://${ip.includes(':') ? `[${ip}]` : ip}:8443`
+  const link = `${name}_PORT_8443_${protocol.toUpperCase()}`
+  return {
+    [`${name}_SERVICE_HOST`]: ip,
+    [`${name}_SERVICE_PORT`]: '8443',
+    [`${name}_SERVICE_PORT_HTTP_2`]: '8443',
+    [`${name}_PORT`]: url,
+    [link]: url,
+    [`${link}_PROTO`]: protocol,
+    [`${link}_PORT`]: '8443',
+    [`${link}_ADDR`]: ip,
+  }
+}
+
+test('ignores the variables that Kubernetes sets for a Service', async (t) => {
+  for (const suffix of ['', '-peer', '-peers', '-health', '-http', '-0', '-service', '-service-port', '-token', '-a--b']) {
+    for (const [ip, protocol] of [['10.96.0.7', 'tcp'], ['fd00:10:96::a', 'udp'], ['fd00::', 'sctp']] as const) {
+      const environment = serviceVariables(`changewell${suffix}`, ip, protocol)
+      t.strictSame(loadConfig(environment), loadConfig({}))
+      t.strictSame(loadCallSettings(environment), loadCallSettings({}))
+    }
+  }
+})
+
+test('reads settings and reports mistakes beside the variables of a Service', async (t) => {
+  const service = serviceVariables('changewell', '10.96.0.7', 'tcp')
+  t.equal(loadConfig({ ...service, CHANGEWELL_PORT: '9005' }).port, 9005)
+  for (const [name, value] of Object.entries({
+    CHANGEWELL_PROT: '9000',
+    CHANGEWELL_PORT: 'tcp://localhost',
+    CHANGEWELL_PEERS_PORT: '9001',
+    CHANGEWELL_PEER_SERVICE_PORT: '9001',
+    CHANGEWELL_PEER_SERVICE_HOST: 'cw-1',
+    CHANGEWELL_ULR: 'tcp://10.96.0.7:9000',
+  })) t.strictSame(faultsOf({ ...service, [name]: value }).map((fault) => fault.split(':')[0]), [name])
 })
 
 test('rejects the same address for two listeners', async (t) => {

@@ -32,8 +32,6 @@ test('lists every page in the index', async (t) => {
 
 test('refers only to existing settings', async (t) => {
   const known = new Set(Object.keys({ ...settings, ...clientSettings }).map(variableName))
-  // Kubernetes sets this variable. The documentation warns about it.
-  known.add('CHANGEWELL_SERVICE_HOST')
   t.strictSame(unknownIn(pages, /\bCHANGEWELL_[A-Z][A-Z0-9_]*[A-Z0-9]/g, known), [])
 })
 
