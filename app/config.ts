@@ -100,6 +100,13 @@ const schemas = {
   }),
   removeGoneSeconds: seconds(0, 0, 31_536_000,
     'Time after which the leader removes a member whose pod no longer exists. Kubernetes only. 0 disables removal.'),
+  drainSeconds: optionalInteger({
+    minimum: 0,
+    maximum: 3600,
+    unit: 'seconds',
+    description: 'Time for which a member that is being removed is unready, but still serves requests, so that a load balancer can notice. ' +
+      'If not set, it is 15 with the discovery provider kubernetes, and 0 otherwise.',
+  }),
 
   dataDir: text({ default: './data', description: 'Data directory. Created if missing.' }),
   diskFreeBytesMin: bytes(256 * MiB, 0, 1024 * GiB, 'Minimum free disk space. Below this limit the node rejects writes.'),

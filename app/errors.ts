@@ -758,6 +758,13 @@ export const errors: ErrorTable = {
     detail: ({ id }) => `Node ${id} is the last voter, and the cluster needs at least one voter. Add another voter first.`,
     example: { id: '7f3b2c4d5e6f7081' },
   },
+  MAJORITY_AT_RISK: {
+    status: 409,
+    title: 'Voter needed for a majority',
+    detail: ({ id, unreachable }) => `Without the vote of node ${id}, the cluster would have no majority. Start the unreachable voters, or ` +
+      `remove them first: changewell member remove ${unreachable.join(' ')}`,
+    example: { id: '7f3b2c4d5e6f7081', unreachable: ['c7c05f35f08cfb68'] },
+  },
   NO_LEADER: {
     status: 503,
     title: 'No leader available',

@@ -91,6 +91,7 @@ export interface Problems {
   NODE_REMOVED: { id: string }
   // Conflicts with the current state
   LAST_VOTER: { id: string }
+  MAJORITY_AT_RISK: { id: string, unreachable: string[] }
   TENANT_EXISTS: { tenant: string }
   /** The counts are set only if the caller can read the tenant. */
   TENANT_NOT_EMPTY: { tenant: string, tenants?: number, collections?: number }

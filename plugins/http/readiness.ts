@@ -15,6 +15,7 @@ class Readiness {
   readonly #checks = new Map<string, ReadinessCheck>()
   readonly #warnings = new Map<string, ReadinessCheck>()
   #draining: string | null = null
+  #drainCheck: ReadinessCheck = () => null
   #isStopping = false
 
   /** @throws Error if the name is taken */
@@ -47,7 +48,7 @@ class Readiness {
 
   /** The reason for draining, or null. */
   get draining (): string | null {
-    return this.#isStopping ? 'the node is shutting down' : this.#draining
+    return this.#isStopping ? 'the node is shutting down' : this.#drainCheck() ?? this.#draining
   }
 
   /** Makes load balancers stop sending requests. The node serves the requests that still arrive. */
@@ -57,6 +58,11 @@ class Readiness {
 
   undrain (): void {
     this.#draining = null
+  }
+
+  /** Drains the node while the check returns a reason, so that `undrain` has no effect. */
+  drainWhile (check: ReadinessCheck): void {
+    this.#drainCheck = check
   }
 
   /** Drains the node for good, so that `undrain` has no effect. */

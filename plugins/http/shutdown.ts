@@ -11,6 +11,10 @@ declare module 'fastify' {
       watch: (server: Server) => void
       /** Lets `CHANGEWELL_SHUTDOWN_SECONDS` count from now, instead of from the call of `close`. */
       startTimeout: () => void
+      /** From now on, closes each connection after its next response. */
+      endKeepAlive: () => void
+      /** Closes the connections that have no open request. */
+      closeIdle: () => void
     }
   }
 }
@@ -46,6 +50,7 @@ async function shutdown (app: FastifyInstance): Promise<void> {
   const openResponses = new Map<Socket, number>()
   let timer: NodeJS.Timeout | undefined
   let deadline = Infinity
+  let keepsAlive = true
 
   function watch (server: Server): void {
     servers.add(server)
@@ -91,10 +96,17 @@ async function shutdown (app: FastifyInstance): Promise<void> {
     deadline = Math.min(deadline, performance.now() + shutdownSeconds * 1000)
   }
 
-  app.decorate('connections', { watch, startTimeout })
+  function endKeepAlive (): void {
+    keepsAlive = false
+    app.stopFastPath()
+    for (const session of sessions) if (!session.closed) session.close()
+  }
+
+  app.decorate('connections', { watch, startTimeout, endKeepAlive, closeIdle })
   watch(app.server)
   app.addHook('preClose', async () => {
     startTimeout()
+    keepsAlive = false
     const start = performance.now()
     let isAborted = false
     timer = setInterval(() => {
@@ -109,7 +121,7 @@ async function shutdown (app: FastifyInstance): Promise<void> {
   })
   app.addHook('onSend', (request, reply, _payload, done) => {
     // While readers move, a refused client needs a new connection to reach another node behind a load balancer.
-    const isLast = timer !== undefined || (deadline !== Infinity && reply.statusCode >= 400)
+    const isLast = !keepsAlive || (deadline !== Infinity && reply.statusCode >= 400)
     // HTTP/2 does not allow the header `connection`.
     if (isLast && request.raw.httpVersionMajor === 1) reply.header('connection', 'close')
     done()

@@ -1,3 +1,4 @@
+import type { CommandDraft, Outcome } from '../../model/types.ts'
 import type { ClusterClock } from './cluster-clock.ts'
 import type { MemberChange, NodeId } from './core/index.ts'
 import type { AddressBook } from './membership/address-book.ts'
@@ -5,7 +6,9 @@ import type { Availability } from './membership/availability.ts'
 import { LeadershipLog } from './membership/leadership-log.ts'
 import { withNodeNames } from './membership/node-names-log.ts'
 import { PeerLocator } from './membership/peer-locator.ts'
+import type { ReachabilityCheck } from './membership/reachability-check.ts'
 import { startReconciler } from './membership/reconciler.ts'
+import { Replacement } from './membership/replacement.ts'
 import type { RaftNodeOptions } from './node-options.ts'
 import type { Identify } from './transport/identity.ts'
 import { Runtime } from './runtime/runtime.ts'
@@ -17,6 +20,8 @@ export interface ActiveNodeOptions extends RaftNodeOptions {
   availability: Availability
   addresses: AddressBook
   identify: Identify
+  reachability: Pick<ReachabilityCheck, 'isAlive'>
+  propose: (draft: CommandDraft) => Promise<Outcome>
   snapshots: Snapshots
   transport: Transport
   onSnapshotInstalled: (index: number) => void
@@ -61,10 +66,22 @@ export class ActiveNode {
         if (error !== null) logger.error({ err: error }, 'raft log append failed, retrying')
       },
     })
+    const { addresses, reachability, propose, drainSeconds } = options
+    const isConnected = (id: NodeId): boolean => transport.peers().some((peer) => peer.id === id && peer.connected)
+    const replacement = new Replacement({
+      nodes: () => database.nodes,
+      isAlive: async ({ id }) => await reachability.isAlive(id, addresses.addressOf(id) ?? '') || isConnected(id),
+      leadsMajority: () => availability.isLeader && availability.noMajorityReason === null,
+      propose,
+      log: logger,
+    })
     this.#reconciler = startReconciler({
       database,
       runtime: this.runtime,
       nodeId,
+      replacement,
+      isConnected,
+      drainSeconds,
       onChange: (changes: readonly MemberChange[]) => logger.info({ changes }, 'changing raft configuration'),
     })
     this.#peerLocator = new PeerLocator({ ...options, onAddressChange: onPeersChange })

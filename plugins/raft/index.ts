@@ -18,6 +18,9 @@ declare module 'fastify' {
   }
 }
 
+/** The readiness probe of the manifests fails within ten seconds, and the Service needs a moment more. */
+const kubernetesDrainSeconds = 15
+
 const logMessages = {
   'tail-truncated': ['warn', 'removed incomplete write from the end of the raft log'],
   'segment-created': ['debug', 'created raft log segment'],
@@ -56,6 +59,7 @@ async function raft (app: FastifyInstance): Promise<void> {
     discovery: app.discovery,
     role: config.role,
     clusterVersionMax: config.clusterVersionMax,
+    drainSeconds: config.drainSeconds ?? (config.discovery === 'kubernetes' ? kubernetesDrainSeconds : 0),
     writesPendingMax: config.writesPendingMax,
     writeTimeoutSeconds: config.writeTimeoutSeconds,
     leaderWaitSeconds: config.leaderWaitSeconds,
@@ -75,6 +79,11 @@ async function raft (app: FastifyInstance): Promise<void> {
     onCommitted: metrics.onCommitted,
     onSnapshot: metrics.onSnapshot,
     onLeader: metrics.onLeader,
+    // Behind a load balancer, only a new connection reaches another node.
+    onRemoval: (state) => {
+      app.connections.endKeepAlive()
+      if (state === 'removed') app.connections.closeIdle()
+    },
   })
   const lostMembers = config.removeGoneSeconds === 0
     ? null
@@ -89,6 +98,7 @@ async function raft (app: FastifyInstance): Promise<void> {
     })
   const clockMonitor = watchClock(node, app.log)
   metrics.watch(node, database)
+  app.readiness.drainWhile(() => node.isLeaving ? 'the node is leaving the cluster' : null)
   app.readiness.register('raft', () => node.notReadyReason)
   app.readiness.register('clock-jump', () => node.isLeader ? node.clock.jumpReason : null)
   app.readiness.registerWarning('voters', () => node.unreachableVoters)
@@ -116,4 +126,6 @@ function watchClock ({ clock }: RaftNode, log: FastifyBaseLogger): NodeJS.Timeou
   }, 1000).unref()
 }
 
-export default fp(raft, { name: 'raft', fastify: '5.x', dependencies: ['storage', 'metrics', 'readiness', 'problems', 'tls', 'discovery'] })
+export default fp(raft, {
+  name: 'raft', fastify: '5.x', dependencies: ['storage', 'metrics', 'readiness', 'problems', 'tls', 'discovery', 'shutdown'],
+})

@@ -21,6 +21,8 @@ export interface RaftNodeOptions {
   role: 'voter' | 'replica'
   /** The highest cluster version that this node supports. */
   clusterVersionMax: number
+  /** Time for which a connected node stays a member after its removal has started. */
+  drainSeconds: number
   writesPendingMax: number
   writeTimeoutSeconds: number
   leaderWaitSeconds: number
@@ -44,6 +46,8 @@ export interface RaftNodeOptions {
   onSnapshot?: (event: SnapshotProgress) => void
   /** Called when this node detects a new leader or loses the leader. */
   onLeader?: () => void
+  /** Called when this node learns of the start, and of the end, of its removal. Calls can repeat. */
+  onRemoval?: (state: 'leaving' | 'removed') => void
 }
 
 /** The addresses that this node advertises to peers and to clients. */

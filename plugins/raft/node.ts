@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Listening } from '../../discovery/provider.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Outcome, CommandDraft, WriteDraft } from '../../model/types.ts'
@@ -42,6 +43,8 @@ const instanceProbeMs = 1000
 
 /** Timeout for asking the leader about the members. */
 const reportTimeoutMs = 1000
+
+const rolePollMs = 20
 
 /** A node of the cluster. Connects the runtime with its peers, snapshots and the member list. */
 export class RaftNode implements Consensus {
@@ -206,6 +209,20 @@ export class RaftNode implements Consensus {
 
   get isLeader (): boolean {
     return this.#availability.isLeader
+  }
+
+  get isRemoved (): boolean {
+    return this.#availability.phase === 'removed'
+  }
+
+  /** See `Availability.isLeaving`. */
+  get isLeaving (): boolean {
+    return this.#availability.isLeaving
+  }
+
+  /** See `Availability.lacksOnlyLeader`. */
+  get lacksOnlyLeader (): boolean {
+    return this.#availability.lacksOnlyLeader
   }
 
   /** See `Runtime.leaderTime`. */
@@ -376,13 +393,19 @@ export class RaftNode implements Consensus {
     return runtime !== undefined && await transferLeadership({ runtime, database, nodeId: this.#nodeId, to })
   }
 
-  /** Waits until the node has its assigned role. Resolves to false on timeout. */
+  /** Waits until a node has its assigned role, or is removed. Resolves to false if this node does not see that in time. */
   async waitForRole (id: NodeId, timeoutMs: number): Promise<boolean> {
-    if (this.#active === null) return false
-    return await this.#active.runtime.waitFor(() => {
+    const hasRole = (): boolean => {
+      // The entry that removes this node may never arrive. The members then report the removal in their handshakes.
+      if (id === this.#nodeId && this.isRemoved) return true
       const node = this.#options.database.nodes.get(id)
       return node === undefined || node.state === node.role || node.state === 'removed'
-    }, timeoutMs)
+    }
+    const end = performance.now() + timeoutMs
+    while (!hasRole() && performance.now() < end && this.#availability.writeRefusal === null) {
+      await sleep(rolePollMs, undefined, { ref: false })
+    }
+    return hasRole()
   }
 
   /** Transfers leadership, finishes pending writes, and closes the node. */
@@ -431,6 +454,8 @@ export class RaftNode implements Consensus {
       availability: this.#availability,
       addresses: this.#addressBook,
       identify: this.#identify,
+      reachability: this.#admission.reachability,
+      propose: (draft) => this.propose(draft),
       snapshots: this.#snapshots,
       transport: this.#transport,
       onSnapshotInstalled: (index) => { void this.#dispatcher.reportInstalled(index, this.#closing.signal) },
@@ -455,6 +480,7 @@ export class RaftNode implements Consensus {
   #updatePeers (): void {
     if (this.#availability.phase === 'duplicate') return this.#transport.setPeers([])
     if (this.#isStarted) this.#transport.setPeers(this.#peerIds(this.#active!.runtime))
+    if (this.isLeaving) this.#options.onRemoval?.('leaving')
     if (this.#addressBook.isRemoved(this.#nodeId)) this.#leave('removed', 'this node was removed from the cluster')
   }
 
@@ -463,11 +489,13 @@ export class RaftNode implements Consensus {
    * process may have acknowledged entries that this node does not have.
    */
   #leave (phase: 'removed' | 'duplicate', reason: string): void {
-    const fix = phase === 'removed' ? 'start it with an empty data directory to join again' : 'stop this process'
+    const how = this.#options.discovery.name === 'kubernetes' ? ': delete its volume claim, and then its pod' : ''
+    const fix = phase === 'removed' ? `start it with an empty data directory to join again${how}` : 'stop this process'
     if (!this.#availability.leave(phase, `${reason}; ${fix}`)) return
     this.#options.logger.error({ reason, fix }, 'left the cluster')
     this.#router.failAll(reason)
     if (phase === 'duplicate') this.#transport.setPeers([])
+    else this.#options.onRemoval?.('removed')
   }
 
   async #announce (listening: Pick<Listening, 'peer' | 'api'>): Promise<void> {

@@ -488,6 +488,15 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     const { headers, ...answer } = await left.call('DELETE', `/cluster/members/${lost.id}`)
     return { ...answer, headers: Object.fromEntries(headers) }
   },
+  async MAJORITY_AT_RISK (t) {
+    const cluster = await Cluster.start(t, 3)
+    const leader = await cluster.leader()
+    const [lost, needed] = await cluster.followers() as [ClusterNode, ClusterNode]
+    await lost.kill()
+    await waitFor(async () => (await leader.get(`/cluster/members/${lost.id}`)).body.reachable === false, 'the lost connection')
+    const { headers, ...answer } = await leader.call('DELETE', `/cluster/members/${needed.id}`)
+    return { ...answer, headers: Object.fromEntries(headers) }
+  },
   REVISION_TIMEOUT: () => limited.get('/changes', { 'changewell-min-revision': '1' }),
   async OVERLOADED (t) {
     const client = await startNode(t, { eventLoopDelayMsMax: 1 })

@@ -97,12 +97,13 @@ t.test('never reuses the id of a removed node, and assigns a new id to a node th
   }
   const old = lost!.id
   await lost!.start({ CHANGEWELL_JOIN: leader.proxy.address })
-  await waitFor(async () => (await lost!.view()).members.filter(({ state }) => state === 'voter').length === 4, 'a new voter')
+  await waitFor(async () => (await lost!.get('/readyz')).status === 200, 'a new voter')
   const { id } = await lost!.view()
   t.not(id, old)
-  const advice = new RegExp(`if the previous node no longer exists, run: changewell member remove ${old}".*node lost its data`)
+  const advice = new RegExp(`if the previous id stays in the member list, run: changewell member remove ${old}".*node lost its data`)
   t.ok(lost!.process.lines.some((line) => advice.test(line)))
-  matches(t, await leader.call('DELETE', `/cluster/members/${old}`), { status: 204 })
+  matches(t, await leader.get(`/cluster/members/${old}`), { status: 404 })
+  matches(t, await leader.call('DELETE', `/cluster/members/${old}`), { status: 204 }, 'a script can still remove the old id')
   matches(t, await leader.call('POST', '/cluster/members?wait=0', { id: old, peerAddress: 'a:1', apiAddress: 'a:2' }), {
     status: 410, body: { code: 'NODE_REMOVED' },
   })

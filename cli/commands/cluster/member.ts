@@ -31,7 +31,7 @@ export default function member (command: Command): void {
 Examples:
   changewell member list --url https://node-1.example.com:9000
   changewell member add 0123456789abcdef --peer 10.0.0.4:9001 --api 10.0.0.4:9000
-  changewell member remove node-3
+  changewell member remove node-4 node-5
   changewell member lead --if-leader`)
 
   const change = (name: string, description: string): Command => addNodeCommand(command, name, description)
@@ -53,9 +53,9 @@ Examples:
   change('demote', 'Make a voter a replica')
     .argument('<member>', memberDescription)
     .action((member: string, options: ChangeOptions) => send(member, options, 'PUT', pathOf(member), { role: 'replica' }))
-  change('remove', 'Remove a member permanently. If the member is the leader, it first transfers leadership.')
-    .argument('<member>', memberDescription)
-    .action((member: string, options: ChangeOptions) => send(member, options, 'DELETE', pathOf(member)))
+  change('remove', 'Remove members permanently, one at a time. The leader first transfers leadership.')
+    .argument('<member...>', 'Names or ids of the nodes')
+    .action(remove)
   addNodeCommand(command, 'lead', 'Transfer leadership to a member')
     .argument('[member]', `${memberDescription} (default: the most up-to-date follower)`)
     .option('--if-leader', 'Do nothing unless the node at --url is the leader')
@@ -111,6 +111,22 @@ function statusOf ({ id, reachable, waitsFor }: Member, leader: string | null): 
   if (id === leader) return 'leader'
   if (waitsFor !== undefined) return `waiting for ${waitsFor}`
   return reachable === undefined ? '' : reachable ? 'up' : 'unreachable'
+}
+
+async function remove (targets: string[], options: ChangeOptions): Promise<void> {
+  if (targets.length === 1) return await send(targets[0]!, options, 'DELETE', pathOf(targets[0]!))
+  const call = await openCall(options.url)
+  // A wrong name must fail before the first removal.
+  const found = new Map<string, { target: string, order: number }>()
+  const own = (await call<Cluster>('GET', '/cluster')).body.id
+  for (const target of targets) {
+    const { id, reachable } = (await call<Member>('GET', `/cluster/members${pathOf(target)}`)).body
+    // The cluster may need the votes of the running nodes, and the command may need the node at its URL.
+    found.set(id, { target, order: id === own ? 2 : Number(reachable) })
+  }
+  for (const [id, { target }] of [...found].sort(([, one], [, other]) => one.order - other.order)) {
+    await send(target, options, 'DELETE', pathOf(id))
+  }
 }
 
 /** Sends a request that changes the member list. The exit code is 1 if the change is not complete yet. */

@@ -6,6 +6,7 @@ import { Problem } from '../../../model/problem.ts'
 import type { CommandDraft } from '../../../model/types.ts'
 import { consistencyQuery, problems } from '../../http/route-schemas.ts'
 import { checkAddresses } from './check-addresses.ts'
+import { checkMajority } from './check-majority.ts'
 import {
   addBody, changeBody, exampleJoining, exampleMember, leaderBody, member as memberSchema,
   memberReference, nodeId, reportedBy, unknownNode, waitQuery,
@@ -76,6 +77,7 @@ export function memberRoutes (instance: FastifyInstance): void {
   }, async (request, reply) => {
     const { id, role = 'voter', peerAddress, apiAddress } = request.body
     const isNew = !database.nodes.has(id)
+    if (role === 'replica') checkMajority((await reportOf(raft)).members, id)
     await propose({ kind: 'node', id, role, peerAddress, apiAddress, ...app.authorOf(request) })
     return settle(reply, id, request.query.wait, isNew ? 201 : 200)
   })
@@ -98,6 +100,7 @@ export function memberRoutes (instance: FastifyInstance): void {
     const id = idOf(request.params.id)
     await find(id)
     const { role = null, peerAddress = '', apiAddress = '' } = request.body
+    if (role === 'replica') checkMajority((await reportOf(raft)).members, id)
     await propose({ kind: 'node', id, role, peerAddress, apiAddress, ...app.authorOf(request) })
     return settle(reply, id, request.query.wait, 200)
   })
@@ -107,7 +110,7 @@ export function memberRoutes (instance: FastifyInstance): void {
     schema: {
       operationId: 'removeMember',
       summary: 'Remove a member',
-      description: 'Removes a node from the cluster permanently: its id cannot join again. If the node is the leader, it first transfers leadership. Returns 404 if the cluster has no member with this id or name.',
+      description: 'Removes a node from the cluster permanently: its id cannot join again. If the node is the leader, it first transfers leadership. A running node then drains for `CHANGEWELL_DRAIN_SECONDS`. Returns 409 if the other voters would have no majority. Returns 404 if the cluster has no member with this id or name.',
       tags,
       params,
       querystring: waitQuery,
@@ -117,7 +120,11 @@ export function memberRoutes (instance: FastifyInstance): void {
     // The name can have moved to another node.
     await withMajority(raft.readBarrier())
     const id = idOf(request.params.id)
-    await propose({ kind: 'node-remove', id, ...app.authorOf(request) })
+    checkMajority((await reportOf(raft)).members, id)
+    await propose({ kind: 'node-remove', id, ...app.authorOf(request) }).catch((error: unknown) => {
+      // The removal of this node ends its open requests, and can overtake the outcome of this one.
+      if (id !== raft.nodeId || !raft.isRemoved) throw error
+    })
     const isGone = await raft.waitForRole(id, request.query.wait * 1000)
     if (isGone) return reply.code(204).send(null)
     return reply.code(202).send(await find(id))

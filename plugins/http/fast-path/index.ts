@@ -33,6 +33,8 @@ declare module 'fastify' {
      * this request. Call this function only after the request has passed all checks.
      */
     allowFastPath: (request: FastifyRequest, create: HandlerFactory, understood?: Understood) => void
+    /** From now on, Fastify handles all requests. */
+    stopFastPath: () => void
   }
 }
 
@@ -105,9 +107,12 @@ async function fastPath (app: FastifyInstance, { nextRequestId }: Pick<Connectio
       next(error)
     })
   })
-  app.addHook('preClose', async () => {
+  app.decorate('stopFastPath', () => {
     isEnabled = false
     for (const connection of connections.values()) connection.disable()
+  })
+  app.addHook('preClose', async () => {
+    app.stopFastPath()
     await releaseInput()
   })
 }

@@ -72,13 +72,31 @@ export class Availability {
     return this.#phase === 'active' && this.#runtime!.isLeader
   }
 
-  /** Why the node is not ready to serve, or null. */
-  get notReadyReason (): string | null {
+  /** True from the start of the removal of this node until its end. The node still serves all requests. */
+  get isLeaving (): boolean {
+    return this.#phase === 'active' && this.#options.member()?.state === 'leaving'
+  }
+
+  /** True if this node works and has been up to date once, but has no leader. It still serves local reads and feeds. */
+  get lacksOnlyLeader (): boolean {
+    const state = this.#options.member()?.state
+    return this.#ownFault === null && this.#runtime!.leader === null && (state === 'voter' || state === 'replica')
+  }
+
+  /** Why this node could not serve even with a leader, or null. */
+  get #ownFault (): string | null {
     const runtime = this.#runtime
     if (this.#inactiveReason !== null || runtime === null) return this.#inactiveReason
     if (runtime.failure !== null) return `storage failed: ${runtime.failure.message}`
     if (this.diskError !== null) return this.diskError.message
-    if (runtime.diskHangs) return 'the disk does not respond'
+    return runtime.diskHangs ? 'the disk does not respond' : null
+  }
+
+  /** Why the node is not ready to serve, or null. */
+  get notReadyReason (): string | null {
+    const fault = this.#ownFault
+    if (fault !== null) return fault
+    const runtime = this.#runtime!
     if (runtime.leader === null) return `no leader: ${this.noLeaderReason}`
     if (!runtime.isCaughtUp) return runtime.lagReason ?? 'the leader has not confirmed yet that this node is up to date'
     const { role, state } = this.#options.member() ?? {}

@@ -71,7 +71,7 @@ export class ClusterBootstrap {
       onLostData: async () => {
         const previousId = nodeId()
         await renewNodeId()
-        const hint = `if the previous node no longer exists, run: changewell member remove ${previousId}`
+        const hint = `if the previous id stays in the member list, run: changewell member remove ${previousId}`
         logger.warn({ previousId, id: nodeId(), hint }, 'node lost its data, joining with a new id')
       },
       onWaiting: (reason) => this.#waiting(`waiting to join the cluster: ${reason}`),

@@ -2,7 +2,7 @@ import { Problem } from '../../../model/problem.ts'
 import type { NodeId } from '../core/index.ts'
 import type { Identify } from '../transport/identity.ts'
 import { methods } from '../requests/forwarding.ts'
-import type { PeerStatus, Transport } from '../transport/index.ts'
+import type { Transport } from '../transport/index.ts'
 
 export interface ReachabilityCheckOptions {
   nodeId: () => NodeId
@@ -13,6 +13,12 @@ export interface ReachabilityCheckOptions {
 interface Target {
   id: NodeId
   address: string
+}
+
+interface Result {
+  by: NodeId
+  /** Why this member cannot reach the node, or null. */
+  reason: string | null
 }
 
 /** Timeout for the response of a peer that checks the address. Must be longer than the timeout of the check. */
@@ -31,17 +37,24 @@ export class ReachabilityCheck {
 
   /** @throws Problem ADDRESS_UNREACHABLE with the first member that cannot reach the node */
   async assertReachable (id: NodeId, address: string): Promise<void> {
-    const { nodeId, transport } = this.#options
-    const peers = transport.peers().filter((peer) => peer.connected && peer.id !== id)
-    const results = await Promise.all([
-      id === nodeId() ? null : this.#check({ id, address }).then((reason) => ({ by: nodeId(), reason })),
-      ...peers.map(async (peer) => ({ by: peer.id, reason: await this.#ask(peer, { id, address }) })),
-    ])
+    // A member that is shutting down must not block a joining node.
+    const results = await Promise.allSettled(this.#checkEverywhere({ id, address }))
     for (const result of results) {
-      if (result !== null && result.reason !== null) {
-        throw new Problem('ADDRESS_UNREACHABLE', { id, address, by: result.by, reason: result.reason })
-      }
+      if (result.status === 'rejected') continue
+      const { by, reason } = result.value
+      if (reason !== null) throw new Problem('ADDRESS_UNREACHABLE', { id, address, by, reason })
     }
+  }
+
+  /**
+   * Resolves to true if this node or a connected member reaches the node.
+   *
+   * @throws PeerError if a connected member does not respond
+   */
+  async isAlive (id: NodeId, address: string): Promise<boolean> {
+    if (id === this.#options.nodeId()) return true
+    const results = await Promise.all(this.#checkEverywhere({ id, address }))
+    return results.some(({ reason }) => reason === null)
   }
 
   /** Runs the check for another member. The response contains the reason for a failure, and is empty on success. */
@@ -49,15 +62,17 @@ export class ReachabilityCheck {
     return Buffer.from(await this.#check(JSON.parse(body.toString()) as Target) ?? '')
   }
 
-  /**
-   * Resolves to null if the member does not respond, because a member that is shutting down must not block a joining
-   * node.
-   */
-  async #ask ({ id: peer }: PeerStatus, target: Target): Promise<string | null> {
+  #checkEverywhere (target: Target): Promise<Result>[] {
+    const { nodeId, transport } = this.#options
+    const peers = transport.peers().filter(({ connected }) => connected).map(({ id }) => id)
+    return [nodeId(), ...peers].filter((by) => by !== target.id).map(async (by) => (
+      { by, reason: by === nodeId() ? await this.#check(target) : await this.#ask(by, target) }))
+  }
+
+  async #ask (peer: NodeId, target: Target): Promise<string | null> {
     const body = Buffer.from(JSON.stringify(target))
     const response = await this.#options.transport.request(peer, methods.checkReachability, body, responseTimeoutMs)
-      .catch(() => null)
-    return response === null || response.length === 0 ? null : response.toString()
+    return response.length === 0 ? null : response.toString()
   }
 
   async #check ({ id, address }: Target): Promise<string | null> {

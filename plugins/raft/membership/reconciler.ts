@@ -2,11 +2,16 @@ import type { Database, NodeRecord } from '../../../storage/database/database.ts
 import { isJoint, isVoter, type Configuration, type MemberChange, type MemberStatus, type NodeId } from '../core/index.ts'
 import type { Runtime } from '../runtime/runtime.ts'
 import { bestTransferee } from './leadership-transfer.ts'
+import type { Replacement } from './replacement.ts'
 
 export interface ReconcilerOptions {
   database: Database
   runtime: Runtime
   nodeId: NodeId
+  replacement: Pick<Replacement, 'isSettled'>
+  isConnected: (id: NodeId) => boolean
+  /** Time for which a connected node stays a member after its removal has started. */
+  drainSeconds: number
   /** Called before a configuration change is proposed. */
   onChange: (changes: readonly MemberChange[]) => void
 }
@@ -20,15 +25,31 @@ const intervalMs = 100
  *
  * @returns the timer, which the caller must clear
  */
-export function startReconciler ({ database, runtime, nodeId, onChange }: ReconcilerOptions): NodeJS.Timeout {
+export function startReconciler (options: ReconcilerOptions): NodeJS.Timeout {
+  const { database, runtime, nodeId, replacement, isConnected, drainSeconds, onChange } = options
   const rounds = new CatchUpRounds()
+  const leavingSince = new Map<NodeId, number>()
+
+  /** A leaving node is unready, but serves its clients until the load balancers have noticed. */
+  function isDraining (id: NodeId): boolean {
+    const since = leavingSince.get(id) ?? performance.now()
+    leavingSince.set(id, since)
+    return isConnected(id) && performance.now() - since < drainSeconds * 1000
+  }
+
+  function isDue (node: NodeRecord, { type }: MemberChange): boolean {
+    if (type === 'remove') return !isDraining(node.id)
+    const getsFirstRole = node.role === 'voter' ? type === 'voter' : node.state === 'joining'
+    return !getsFirstRole || replacement.isSettled(node)
+  }
+
   return setInterval(() => {
     if (!runtime.isLeader) return rounds.clear()
     const { configuration, members, lastIndex, applied, transferee } = runtime.status
     if (isJoint(configuration) || transferee !== null) return
     rounds.update(members, lastIndex, database.settings.electionMs)
     const changes = [...database.nodes.values()].flatMap((node) => (
-      changeOf(node, configuration, rounds.isCaughtUp(node.id))))
+      changeOf(node, configuration, rounds.isCaughtUp(node.id)).filter((change) => isDue(node, change))))
     if (changes.length === 0) return
     if (changes.some(({ type, node }) => node === nodeId && type !== 'voter')) {
       const to = bestTransferee(members, database.nodes, nodeId)

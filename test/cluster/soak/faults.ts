@@ -91,6 +91,14 @@ export const faults: Record<string, Fault> = {
     await removeMember(cluster, lost)
     await cluster.add({ CHANGEWELL_JOIN: cluster.up[0]!.proxy.address })
   },
+  'disk replaced': async (cluster, clients, random) => {
+    const lost = random.pick(cluster.up)
+    await lost.kill()
+    await rm(lost.dataDir, { recursive: true })
+    await clients.waitForWrites(writesDuringFault)
+    await lost.start({ CHANGEWELL_JOIN: cluster.up[0]!.proxy.address })
+    await cluster.settled()
+  },
   'leader disk hangs': async (cluster, clients) => {
     const leader = await cluster.leader()
     const release = hangDisk(leader.process.child.pid!)
