@@ -16,6 +16,7 @@ const expectations = {
   candidates: { expected: 'a list of { peerAddress, id, source } with host:port as the address, and 16 hex digits or null as the id', isValid: isCandidates },
   resolve: { expected: 'host:port or null', isValid: (result: unknown) => result === null || isAddress(result) },
   isGone: { expected: 'true or false', isValid: isBoolean },
+  readyIds: { expected: 'a list of ids with 16 hex digits', isValid: (result: unknown) => Array.isArray(result) && result.every(isIdOrNull) },
   publish: { expected: 'any result', isValid: () => true },
   advertise: { expected: '{ peerAddress, apiAddress, reason } with host:port as addresses, and no 0.0.0.0 or ::', isValid: isAdvertised },
   close: { expected: 'any result', isValid: () => true },
@@ -48,6 +49,9 @@ export function checkedProvider (provider: Provider, msMax = callTimeoutMs): Pro
     ...(provider.isGone === undefined
       ? {}
       : { isGone: (id, signal) => run('isGone', signal, (each) => provider.isGone!(id, each)) }),
+    ...(provider.readyIds === undefined
+      ? {}
+      : { readyIds: (signal) => run('readyIds', signal, (each) => provider.readyIds!(each)) }),
     watch (changed) {
       const stop = provider.watch(changed) as unknown
       if (typeof stop !== 'function') throw invalidResult(name, 'watch', stop, 'a function that stops watching')

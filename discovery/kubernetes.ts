@@ -137,6 +137,11 @@ class KubernetesProvider implements Provider {
       .every(({ nodeId }) => nodeId !== null && nodeId !== id)
   }
 
+  async readyIds (signal: AbortSignal): Promise<string[]> {
+    const pods = (await this.#clusterPods(signal)).filter(({ isReady, isTerminating }) => isReady && !isTerminating)
+    return pods.flatMap(({ nodeId }) => nodeId ?? [])
+  }
+
   watch (changed: () => void): () => void {
     const listener = (): void => changed()
     this.#listeners.add(listener)

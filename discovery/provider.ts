@@ -54,6 +54,14 @@ export interface Provider {
   isGone? (id: string, signal: AbortSignal): Promise<boolean>
 
   /**
+   * Returns the ids of the nodes to which the load balancer of the platform sends requests. Omit this method if the
+   * provider does not know them.
+   *
+   * @throws DiscoveryError when the lookup fails
+   */
+  readyIds? (signal: AbortSignal): Promise<string[]>
+
+  /**
    * Calls `changed` whenever the results of `candidates` or `resolve` may have changed. Returns a function that stops
    * these calls. A provider without notifications never calls `changed`. The node also searches for lost peers
    * periodically.

@@ -3,11 +3,19 @@ import fp from 'fastify-plugin'
 import type { Static } from 'typebox'
 import { Type } from '../../../lib/schema-type.ts'
 import { Problem } from '../../../model/problem.ts'
+import { isFallback } from './fallback.ts'
 import { Health, healthOf } from './report.ts'
 
 const Drain = Type.Object(
   { up: Type.Boolean({ description: '`false` takes the node out of service, and `true` puts it back into service.' }) },
   { additionalProperties: false, examples: [{ up: true }] })
+
+// Some load balancers add parameters of their own.
+const readyQuery = Type.Object({
+  fallback: Type.Optional(Type.Boolean({
+    description: 'Also returns 200 if the node only lacks a leader, and fewer than half of the voters are ready elsewhere. It then serves local reads and feeds. Only the discovery provider `kubernetes` knows which nodes are ready.',
+  })),
+}, { additionalProperties: true })
 
 const tags = ['health']
 const ok = Type.Object({ status: Type.Literal('ok') }, { examples: [{ status: 'ok' }] })
@@ -29,7 +37,7 @@ async function health (app: FastifyInstance, { version }: { version: string }): 
     },
   }, async () => ({ status: 'ok' }))
 
-  app.get('/readyz', {
+  app.get<{ Querystring: Static<typeof readyQuery> }>('/readyz', {
     ...quiet,
     config: { role: 'open' },
     schema: {
@@ -37,13 +45,14 @@ async function health (app: FastifyInstance, { version }: { version: string }): 
       tags,
       summary: 'Check readiness',
       description: 'Returns 200 if the node can serve requests, and 503 with the reason if it cannot. Use it as a readiness probe.',
+      querystring: readyQuery,
       response: { 200: ok },
     },
-  }, async () => {
+  }, async (request) => {
     if (readiness.draining !== null) throw new Problem('DRAINING', { reason: readiness.draining })
     const reasons = readiness.reasons()
-    if (reasons.length > 0) throw new Problem('NOT_READY', { reason: reasons.join('; ') })
-    return { status: 'ok' }
+    if (reasons.length === 0 || (request.query.fallback === true && await isFallback(app))) return { status: 'ok' }
+    throw new Problem('NOT_READY', { reason: reasons.join('; ') })
   })
 
   app.get('/health', {
@@ -77,4 +86,4 @@ async function health (app: FastifyInstance, { version }: { version: string }): 
   })
 }
 
-export default fp(health, { name: 'api/health', fastify: '5.x', encapsulate: true, dependencies: ['readiness', 'storage'] })
+export default fp(health, { name: 'api/health', fastify: '5.x', encapsulate: true, dependencies: ['readiness', 'storage', 'raft', 'discovery'] })
