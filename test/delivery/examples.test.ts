@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { test } from 'tap'
 import type { CommandResult } from '../app/command.ts'
-import { objectsIn } from '../deploy/objects.ts'
+import { objectsIn, ofKind } from '../deploy/objects.ts'
 import { blocksOf } from '../docs/code.ts'
 import { program } from '../support/build.ts'
 import { freePort } from '../support/free-port.ts'
@@ -43,7 +43,7 @@ test('the script with curl applies and confirms changes', { skip: without('curl'
   t.strictSame(await site.consumers(`&since=${since}`), [], 'confirms no write to another collection')
 })
 
-test('the commands for systemd and Kubernetes write the files and reload nginx', async (t) => {
+test('the commands for systemd write the files and reload nginx', async (t) => {
   const site = await Site.start(t)
   const { folder } = site
   await site.node.post(`${production}/collections`, { name: 'nginx' })
@@ -69,19 +69,36 @@ test('the commands for systemd and Kubernetes write the files and reload nginx',
   }
   t.equal(readFileSync(join(folder, 'calls'), 'utf8'), 'nginx -t\nnginx -t\nsystemctl try-reload-or-restart nginx\n')
   t.equal(readFileSync(join(folder, 'conf.d/site.conf'), 'utf8'), 'text')
+  t.ok(probes >= 1, 'probes nginx')
+})
 
-  const server = spawn('sleep', ['1000'])
-  t.teardown(() => server.kill('SIGKILL'))
-  writeFileSync(join(folder, 'nginx.pid'), `${server.pid}\n`)
-  const { initContainers, containers, enableServiceLinks } = objectsIn(join(project, 'deploy/delivery/nginx-pod.yaml'))[0]!.spec
-  t.equal(enableServiceLinks, false)
-  for (const { args } of [initContainers[0], containers[1]]) {
-    const local = args.map((word: string) => withPort(word).replace(/\/etc\/nginx|^\/cache/, `${folder}/pod`).replace('/tmp/nginx.pid', `${folder}/nginx.pid`))
-    t.equal((await site.run([...local, '--once'])).code, 0)
-  }
-  t.equal(readFileSync(join(folder, 'pod/conf.d/site.conf'), 'utf8'), 'text')
-  await waitFor(() => server.signalCode === 'SIGHUP', 'the signal')
-  t.ok(probes >= 2, 'probes nginx')
+test('the sidecar for Kubernetes reloads nginx, and rejects a file that nginx refuses', { skip: without('nginx') }, async (t) => {
+  const site = await Site.start(t)
+  const { folder } = site
+  const port = await freePort()
+  const answer = (text: string): string => `server { listen 127.0.0.1:${port}; return 200 ${text}; }`
+  const write = (data: string): Promise<unknown> => site.node.put(`${production}/collections/nginx/keys/default.conf`, { data })
+  const [deployment] = ofKind(objectsIn(join(project, 'deploy/delivery/sync-deployment.yaml')), 'Deployment')
+  const { initContainers: [first], containers: [, sidecar] } = deployment!.spec.template.spec
+  const local = (args: string[]): string[] => args.map((word) => (
+    word.replace(':8080', `:${port}`).replace(/^\/etc\/nginx|^\/cache|\/tmp(?=\/nginx\.pid)/, folder)))
+  await site.node.post(`${production}/collections`, { name: 'nginx' })
+  await write(answer('first'))
+  matches(t, await site.run(local(first.args)), { code: 0 })
+
+  const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((name) => `${name}_temp_path ${name};`).join(' ')
+  writeFileSync(join(folder, 'nginx.conf'), `daemon off; pid nginx.pid; events {} http { access_log off; ${paths} include conf.d/*.conf; }`)
+  const nginx = spawn('nginx', ['-p', folder, '-c', 'nginx.conf', '-e', 'stderr'], { stdio: 'ignore' })
+  t.teardown(() => nginx.kill())
+  const served = (): Promise<string> => fetch(`http://127.0.0.1:${port}/`).then((response) => response.text(), () => '')
+  await waitFor(async () => await served() === 'first', 'nginx')
+
+  await write(answer('second'))
+  matches(t, await site.run([...local(sidecar.args), '--once']), { code: 0 })
+  t.equal(await served(), 'second')
+  await write('nonsense')
+  matches(t, await site.run([...local(sidecar.args), '--once']), { code: 1, stderr: containing('--exec failed') })
+  t.equal(await served(), 'second', 'the probe alone would pass')
 })
 
 /** Returns the exit code and the messages of the rollout. */

@@ -22,7 +22,7 @@ test('changes the version of the product, and no other', async (t) => {
   const changes = versionChanges(project, '77.8.9')
   const linesOf = (path: string): number => changes.get(path)!.split('77.8.9').length - 1
   t.strictSame(['package-lock.json', 'clients/spring/pom.xml', 'deploy/helm/changewell/Chart.yaml'].map(linesOf), [2, 1, 2])
-  t.match(changes.get('deploy/delivery/nginx-pod.yaml'), 'image: changewell:77.8.9\n')
+  t.match(changes.get('deploy/delivery/sync-deployment.yaml'), 'image: changewell:77.8.9\n')
   t.notOk(changes.has('docs/operating/upgrades.md'))
   const deployed = execFileSync('git', ['grep', '-lF', version, 'deploy'], { cwd: project, encoding: 'utf8' })
   t.strictSame(deployed.trim().split('\n').filter((path) => changes.get(path)?.includes(version) ?? true), [])

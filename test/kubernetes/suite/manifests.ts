@@ -13,6 +13,9 @@ const plurals: Record<string, string> = {
   StatefulSet: 'statefulsets',
   PodDisruptionBudget: 'poddisruptionbudgets',
   NetworkPolicy: 'networkpolicies',
+  ConfigMap: 'configmaps',
+  Deployment: 'deployments',
+  Job: 'jobs',
 }
 
 /** Applies the manifests and the chart to a real API server, which validates every field. */
@@ -23,7 +26,7 @@ export async function manifestsSuite (t: Test, server: KubeApiserver): Promise<v
   ] as [string, KubernetesObject[], string][]) {
     await t.test(`${source}: passes a server-side dry run and is stored unchanged`, async (t) => {
       await call(server, 'POST', '/api/v1/namespaces', { metadata: { name: namespace } })
-      const supported = objects.filter(({ kind }) => kind in plurals)
+      const supported = objects.filter(({ kind }) => kind in plurals && kind !== 'Job')
       t.equal(supported.length, 8)
       for (const object of supported) {
         const { status, body } = await apply(server, namespace, object, '&dryRun=All')
@@ -41,11 +44,13 @@ export async function manifestsSuite (t: Test, server: KubeApiserver): Promise<v
     })
   }
 
-  await t.test('accepts the example pod with a sidecar', async (t) => {
-    const [pod] = objectsIn(join(manifestsDir, '../delivery/nginx-pod.yaml'))
-    await call(server, 'POST', '/api/v1/namespaces/manifests/serviceaccounts', { metadata: { name: 'web' } })
-    const { status, body } = await call(server, 'POST', '/api/v1/namespaces/manifests/pods?dryRun=All&fieldValidation=Strict', pod)
-    t.equal(status, 201, JSON.stringify(body))
+  await t.test('accepts the examples for run and sync', async (t) => {
+    for (const name of ['run-deployment', 'sync-deployment', 'sync-job']) {
+      for (const object of objectsIn(join(manifestsDir, `../delivery/${name}.yaml`))) {
+        const { status, body } = await apply(server, 'manifests', object, '&dryRun=All')
+        t.equal(status, 201, `${name}: ${object.kind} ${status === 201 ? '' : JSON.stringify(body)}`)
+      }
+    }
   })
 
   await t.test('rejects an unknown field', async (t) => {
