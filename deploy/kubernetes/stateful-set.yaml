@@ -112,9 +112,10 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # With fallback, the Service still answers local reads while the cluster has no majority.
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /readyz?fallback=true
               port: api
             periodSeconds: 5
             timeoutSeconds: 5

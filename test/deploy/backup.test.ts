@@ -1,7 +1,7 @@
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type Test } from 'tap'
-import { kustomized, ofKind, rendered, type KubernetesObject } from './objects.ts'
+import { kustomized, ofKind, rendered, template, type KubernetesObject } from './objects.ts'
 import { run, type CommandResult } from '../app/command.ts'
 import { bearer, files, tokenOf } from '../auth/files.ts'
 import { authority, leaf, PemFolder } from '../support/certificates.ts'
@@ -87,6 +87,23 @@ for (const { source, read, isSecure } of [
     t.strictSame(claims, claimName === '1234' ? [] : [claimName], 'creates a claim unless the values name an existing claim')
   })
 }
+
+test('chart: a Job mounts a new claim, and gets another name when its pod changes', { skip }, async (t) => {
+  const render = (values: string): KubernetesObject[] => template(['changewell', '--set', `backup.enabled=true,${values}`])
+  const nameWith = (values: string): string => ofKind(render(values), 'Job')[0]!.metadata.name
+  const objects = rendered('everything')
+  const { metadata, spec } = ofKind(objects, 'Job')[0]!.spec.template
+  const backup = ofKind(objects, 'CronJob')[0]!.spec.jobTemplate.spec.template
+  t.strictSame(metadata, backup.metadata)
+  t.strictSame({ ...spec, containers: [], volumes: [] }, { ...backup.spec, containers: [], volumes: [] }, 'runs where backups run')
+  t.strictSame(spec.volumes, backup.spec.volumes.slice(0, 1))
+
+  const changes = ['replicas=3', 'image.tag=1.2.3', 'runAs.user=2000', 'nodeSelector.disk=slow', 'backup.resources.limits.memory=2Gi']
+  t.equal(new Set(changes.map(nameWith)).size, changes.length)
+  t.equal(nameWith('replicas=5,backup.keepDays=1'), nameWith('replicas=3'))
+  t.ok(nameWith(`fullnameOverride=${'a'.repeat(63)}`).length <= 63, 'the name fits into a label')
+  t.strictSame(ofKind(render('backup.storage.existingClaim=own'), 'Job'), [])
+})
 
 /**
  * Runs the command of the CronJob on this machine. Local directories replace the volumes, and the node at `port`

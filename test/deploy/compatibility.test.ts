@@ -28,6 +28,8 @@ for (const release of releases) {
     }
     const backup = ['changewell', '--set', 'backup.enabled=true,backup.storage.className=slow']
     t.strictSame(template(backup, reusing), template(backup), 'an upgrade that reuses values can enable backups')
+    const login = ['changewell', '--set', 'auth.serviceAccounts.enabled=true']
+    t.strictSame(template(login, reusing), template(login), 'it can also let pods log in')
   })
 
   test(`the kustomizations of ${release} give the same objects`, { skip }, async (t) => {
@@ -41,15 +43,17 @@ for (const release of releases) {
   })
 }
 
-/** Compares all fields. Only the version, new alerts and the listed fields of pods may differ from the release. */
+/** Compares all fields. Only the version, new alerts, the binding Job and the listed fields of pods may differ. */
 function assertCompatible (t: Test, objects: KubernetesObject[], before: KubernetesObject[]): void {
   const released = JSON.stringify(before)
   const isNewAlert = ({ alert }: { alert?: string }): boolean => alert !== undefined && !released.includes(`"alert":"${alert}"`)
   const withoutNewAlerts = (name: string, value: any): unknown => name === 'rules' ? value.filter((rule: object) => !isNewAlert(rule)) : value
   const normalize = (list: KubernetesObject[]): string => JSON.stringify(list, withoutNewAlerts)
     .replace(/(changewell[:-]|version":")\d+\.\d+\.\d+/g, '$1')
+    .replaceAll('/readyz?fallback=true', '/readyz')
   const expected = normalize(before)
     .replace(/(_HOST","value":)"0\.0\.0\.0"/g, '$1"::"')
     .replace(/("fsGroupChangePolicy":)"OnRootMismatch"/g, '$1"Always"')
-  t.strictSame(JSON.parse(normalize(objects)), JSON.parse(expected))
+  const isBindingJob = ({ kind, metadata }: KubernetesObject): boolean => kind === 'Job' && metadata.name.includes('-backup-bind-')
+  t.strictSame(JSON.parse(normalize(objects.filter((object) => !isBindingJob(object)))), JSON.parse(expected))
 }

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { test } from 'tap'
 import { parse } from 'yaml'
@@ -7,8 +7,8 @@ import { bearer, tokenOf } from '../auth/files.ts'
 import { environmentOf as tlsEnvironment } from '../tls/environment.ts'
 import { dockerfile, imageEnvironment, textOf } from './dockerfile.ts'
 import {
-  chartDir, environmentOf, kustomized, manifests, manifestsDir, objectsIn, ofKind, rendered, renderedNotes, template,
-  variants, type KubernetesObject,
+  chartDir, environmentOf, kustomize, kustomized, manifests, manifestsDir, objectsIn, ofKind, rendered, renderedNotes,
+  template, variants, type KubernetesObject,
 } from './objects.ts'
 import { runTool } from './tools.ts'
 import { loadConfig } from '../../app/config-loader.ts'
@@ -235,10 +235,10 @@ test('configures credentials and a client certificate for Prometheus', { skip },
 test('the commands in the chart notes and in the docs have the right URL and CA', { skip }, async (t) => {
   const page = readFileSync(join(project, 'docs/operating/kubernetes.md'), 'utf8')
   const [defaultNotes, fullNotes] = [renderedNotes(t, variants.default), renderedNotes(t, variants.everything)]
-  const [plain = '', secure = ''] = page.split('\n').filter((line) => line.includes('-- node'))
+  const secure = ` exec changewell-0 -- node /changewell/dist/app/main.js member list ${/With HTTPS, add `(.*?)`/.exec(page)![1]}`
   for (const [text, objects, namespace] of [
     [defaultNotes, rendered('default'), 'space'], [fullNotes, rendered('everything'), 'space'],
-    [plain, manifests(), 'space'], [secure, kustomized('everything'), 'config'],
+    [secure, kustomized('everything'), 'config'],
   ] as [string, KubernetesObject[], string][]) {
     const [set] = ofKind(objects, 'StatefulSet') as [KubernetesObject]
     const [, pod, url = ''] = / exec (\S+) -- node \/changewell\/dist\/app\/main\.js member list --url (\S+)$/m.exec(text) ?? []
@@ -311,6 +311,20 @@ test('lists the Secrets that must exist, and warns about an even number of nodes
   t.notMatch(renderedNotes(t, variants.default), 'WARNING')
   t.match(renderedNotes(t, [...variants.default, '--set', 'replicas=2']), 'WARNING: A cluster of two nodes rejects writes if one of them fails. Use an odd number: --set replicas=3\n')
   t.match(renderedNotes(t, [...variants.default, '--set', 'replicas=4']), 'WARNING: 4 nodes tolerate no more failures than 3 nodes. Use an odd number: --set replicas=5\n')
+})
+
+test('the notes of a stopped cluster have no warning and no command', { skip }, async (t) => {
+  t.match(renderedNotes(t, [...variants.default, '--set', 'replicas=0']), /^Changewell is stopping all nodes\.[^\n]+\n$/)
+})
+
+test('lets pods log in with their ServiceAccounts only on request', { skip }, async (t) => {
+  const directory = tempDir(t)
+  cpSync(manifestsDir, join(directory, 'base'), { recursive: true })
+  writeFileSync(join(directory, 'kustomization.yaml'), 'resources: [base]\ncomponents: [base/components/service-accounts]\n')
+  const chart = template([...variants.default, '--set', 'auth.serviceAccounts.enabled=true'])
+  const settings = [manifests(), rendered('default'), kustomize(directory), chart].map((objects) => (
+    environmentOf(ofKind(objects, 'StatefulSet')[0]!.spec.template.spec.containers[0]).CHANGEWELL_AUTH_SERVICE_ACCOUNTS))
+  t.strictSame(settings, [undefined, undefined, 'true', 'true'])
 })
 
 test('gives the client Service both IP families on request', { skip }, async (t) => {

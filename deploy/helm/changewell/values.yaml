@@ -1,7 +1,8 @@
 # For the condition of a parent chart: docs/operating/kubernetes.md
 enabled: true
 
-# Number of nodes. Use an odd number. The cluster works while a majority of its nodes runs.
+# Number of nodes. Use an odd number. The cluster works while a majority of its nodes runs. Before you decrease
+# the number, see docs/operating/kubernetes.md#add-and-remove-nodes
 replicas: 3
 
 image:
@@ -57,6 +58,9 @@ auth:
   htpasswd: ""
   tokens: ""
   policy: ""
+  serviceAccounts:
+    # Pods log in with ServiceAccount tokens for the audience changewell. Rules call their issuer kubernetes.
+    enabled: false
 
 # More files, in the format of a pod's volumes and a container's volumeMounts. Example: the CA of a validation hook, with
 # NODE_EXTRA_CA_CERTS in env.
@@ -70,6 +74,7 @@ service:
   annotations: {}
 
 storage:
+  # To change it later, see docs/operating/kubernetes.md#enlarge-the-volumes
   size: 10Gi
   # Default: the cluster's default storage class.
   className: ""

@@ -125,5 +125,55 @@ spec:
   resources:
     requests:
       storage: {{ $backup.storage.size | quote }}
+{{- $claim := lookup "v1" "PersistentVolumeClaim" .Release.Namespace $name }}
+{{- if ne (dig "status" "phase" "" $claim) "Bound" }}
+{{- $pod := include "changewell.bindingPod" (dict "root" . "claim" $name "resources" $backup.resources) }}
+---
+# Many storage classes bind a claim only when a pod uses it, and `helm install --wait` waits for each claim. A hook would run
+# too late, after this wait.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  # The pod of a Job is immutable, so each pod gets a Job with its own name.
+  name: {{ $name }}-bind-{{ sha256sum $pod | trunc 5 }}
+  labels:
+    {{- include "changewell.labels" . | nindent 4 }}
+spec:
+  template:
+    {{- $pod | nindent 4 }}
 {{- end }}
+{{- end }}
+{{- end }}
+
+{{- /* A pod that mounts the claim and ends. */}}
+{{- define "changewell.bindingPod" -}}
+metadata:
+  labels:
+    app.kubernetes.io/name: {{ .claim }}
+    app.kubernetes.io/instance: {{ .root.Release.Name | quote }}
+spec:
+  restartPolicy: Never
+  automountServiceAccountToken: false
+  {{- include "changewell.pod" .root | nindent 2 }}
+  containers:
+    - name: bind
+      image: {{ include "changewell.image" .root | quote }}
+      imagePullPolicy: {{ .root.Values.image.pullPolicy }}
+      command: ["true"]
+      {{- with .resources }}
+      resources:
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
+      securityContext:
+        allowPrivilegeEscalation: false
+        readOnlyRootFilesystem: true
+        capabilities:
+          drop: ["ALL"]
+      volumeMounts:
+        - name: backups
+          mountPath: /backups
+  volumes:
+    - name: backups
+      persistentVolumeClaim:
+        claimName: {{ .claim | quote }}
 {{- end }}

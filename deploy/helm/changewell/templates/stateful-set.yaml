@@ -7,6 +7,7 @@
 {{- if and (hasKey .Values "enabled") (not .Values.enabled) -}}
 {{- fail (printf `enabled is false, but only a parent chart can disable this chart. Add "condition: %s.enabled" to the dependency in its Chart.yaml` .Chart.Name) -}}
 {{- end -}}
+{{- include "changewell.checkStorageSize" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -133,6 +134,10 @@ spec:
               value: /auth/{{ $key }}
             {{- end }}
             {{- end }}
+            {{- if dig "serviceAccounts" "enabled" false .Values.auth }}
+            - name: CHANGEWELL_AUTH_SERVICE_ACCOUNTS
+              value: "true"
+            {{- end }}
             {{- with .Values.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -160,9 +165,10 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+          # With fallback, the Service still answers local reads while the cluster has no majority.
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: {{ include "changewell.readinessPath" . }}
               port: {{ $health }}
             periodSeconds: 5
             timeoutSeconds: 5
