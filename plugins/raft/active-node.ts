@@ -3,6 +3,7 @@ import type { ClusterClock } from './cluster-clock.ts'
 import type { MemberChange, NodeId } from './core/index.ts'
 import type { AddressBook } from './membership/address-book.ts'
 import type { Availability } from './membership/availability.ts'
+import { Drains } from './membership/drains.ts'
 import { LeadershipLog } from './membership/leadership-log.ts'
 import { withNodeNames } from './membership/node-names-log.ts'
 import { PeerLocator } from './membership/peer-locator.ts'
@@ -34,6 +35,7 @@ export interface ActiveNodeOptions extends RaftNodeOptions {
 /** The parts of a node that exist only while it participates in a cluster. */
 export class ActiveNode {
   readonly runtime: Runtime
+  readonly drains: Drains
   readonly #reconciler: NodeJS.Timeout
   readonly #peerLocator: PeerLocator
 
@@ -68,6 +70,7 @@ export class ActiveNode {
     })
     const { addresses, reachability, propose, drainSeconds } = options
     const isConnected = (id: NodeId): boolean => transport.peers().some((peer) => peer.id === id && peer.connected)
+    this.drains = new Drains(drainSeconds, isConnected)
     const replacement = new Replacement({
       nodes: () => database.nodes,
       isAlive: async ({ id }) => await reachability.isAlive(id, addresses.addressOf(id) ?? '') || isConnected(id),
@@ -80,8 +83,7 @@ export class ActiveNode {
       runtime: this.runtime,
       nodeId,
       replacement,
-      isConnected,
-      drainSeconds,
+      drains: this.drains,
       onChange: (changes: readonly MemberChange[]) => logger.info({ changes }, 'changing raft configuration'),
     })
     this.#peerLocator = new PeerLocator({ ...options, onAddressChange: onPeersChange })

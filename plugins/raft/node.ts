@@ -143,6 +143,7 @@ export class RaftNode implements Consensus {
     this.leaderQueries.handle('best-transferee', () => (
       bestTransferee(this.#active!.runtime.status.members, database.nodes, this.#nodeId)))
     this.leaderQueries.handle('members', (): MemberReport => ({ reportedBy: this.#nodeId, members: this.members }))
+    this.leaderQueries.handle('end-drain', (id) => this.#active!.drains.end(id as NodeId))
     this.#admission = new Admission({
       identify: this.#identify,
       nodeId,
@@ -393,7 +394,7 @@ export class RaftNode implements Consensus {
     return runtime !== undefined && await transferLeadership({ runtime, database, nodeId: this.#nodeId, to })
   }
 
-  /** Waits until a node has its assigned role, or is removed. Resolves to false if this node does not see that in time. */
+  /** Waits until a node has its assigned role, or is removed. Resolves to false on timeout. */
   async waitForRole (id: NodeId, timeoutMs: number): Promise<boolean> {
     const hasRole = (): boolean => {
       // The entry that removes this node may never arrive. The members then report the removal in their handshakes.

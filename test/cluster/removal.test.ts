@@ -27,7 +27,7 @@ async function startBalancer (t: Test, nodes: ClusterNode[]): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-/** Writes without retries on one kept connection, until the signal aborts. Returns the statuses and errors. */
+/** Writes without retries on one kept connection, until the signal aborts. Returns the results. */
 async function keepWriting (url: string, signal: AbortSignal): Promise<string[]> {
   const agent = new Agent({ keepAlive: true })
   const results = new Set<string>()
@@ -49,7 +49,7 @@ t.test('removes several members through a load balancer, and fails no request', 
   await leader.set('k', 0)
   const url = await startBalancer(t, cluster.nodes)
   matches(t, await run(t, ['member', 'remove', follower.name, 'node-9', '--url', url]), { code: 1, stdout: '', stderr: /node-9 is not a member/ })
-  t.strictSame((await kept.view()).members.map(({ state }) => state), ['voter', 'voter', 'voter'], 'a wrong name removes nobody')
+  t.strictSame((await kept.view()).members.map(({ state }) => state), ['voter', 'voter', 'voter'], 'a wrong name removes no member')
 
   const stop = new AbortController()
   const writers = Promise.all(cluster.nodes.map(() => keepWriting(url, stop.signal)))
@@ -67,7 +67,7 @@ t.test('removes several members through a load balancer, and fails no request', 
 })
 
 t.test('keeps a voter that the majority needs, and lets a node confirm its own removal', async (t) => {
-  const cluster = await Cluster.start(t, 3)
+  const cluster = await Cluster.start(t, 3, { CHANGEWELL_DRAIN_SECONDS: '3600' })
   const leader = await cluster.leader()
   const [lost, follower] = await cluster.followers() as [ClusterNode, ClusterNode]
   await lost.kill()
@@ -76,6 +76,8 @@ t.test('keeps a voter that the majority needs, and lets a node confirm its own r
   for (const change of ['remove', 'demote']) {
     matches(t, await member(change, follower.name), { code: 1, stderr: containing(`changewell member remove ${lost.id}`) }, change)
   }
-  matches(t, await member('remove', follower.name, lost.name), { code: 0, stdout: `removed ${lost.name}\nremoved ${follower.name}\n` })
+  matches(t, await member('remove', follower.name, lost.name, '--wait', '6'), {
+    code: 0, stdout: `removed ${lost.name}\nremoved ${follower.name}\n`,
+  }, 'a short wait ends the drain')
   t.strictSame((await leader.view()).members.map(({ id }) => id), [leader.id])
 })

@@ -86,5 +86,5 @@ t.test('two live nodes with one name and one client address never remove each ot
   cluster.healAll()
   await Promise.all(cluster.nodes.map(ready))
   await b.set('k', 'healed')
-  t.strictSame(await membersOf(b), votersOf(cluster.nodes), 'partitions and elections remove nobody')
+  t.strictSame(await membersOf(b), votersOf(cluster.nodes), 'partitions and elections remove no member')
 })

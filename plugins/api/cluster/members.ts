@@ -23,6 +23,9 @@ const unfinished = Type.Object(memberSchema.properties, {
   description: 'Accepted, but not complete after `wait` seconds. The leader completes the change.', examples: [exampleJoining],
 })
 
+/** Time for a removal after its drain, which can include a leadership transfer. */
+const removalMs = 5000
+
 const changed = { 200: memberSchema, 202: unfinished, ...problems }
 
 /** Routes that edit the list of members. The leader then changes the Raft configuration to match the list. */
@@ -110,7 +113,7 @@ export function memberRoutes (instance: FastifyInstance): void {
     schema: {
       operationId: 'removeMember',
       summary: 'Remove a member',
-      description: 'Removes a node from the cluster permanently: its id cannot join again. If the node is the leader, it first transfers leadership. A running node then drains for `CHANGEWELL_DRAIN_SECONDS`. Returns 409 if the other voters would have no majority. Returns 404 if the cluster has no member with this id or name.',
+      description: 'Removes a node from the cluster permanently: its id cannot join again. If the node is the leader, it first transfers leadership. A running node then drains for `CHANGEWELL_DRAIN_SECONDS`, or less if `wait` is short but not 0. Returns 409 if the other voters would have no majority. Returns 404 if the cluster has no member with this id or name.',
       tags,
       params,
       querystring: waitQuery,
@@ -125,8 +128,7 @@ export function memberRoutes (instance: FastifyInstance): void {
       // The removal of this node ends its open requests, and can overtake the outcome of this one.
       if (id !== raft.nodeId || !raft.isRemoved) throw error
     })
-    const isGone = await raft.waitForRole(id, request.query.wait * 1000)
-    if (isGone) return reply.code(204).send(null)
+    if (await waitForRemoval(id, request.query.wait * 1000)) return reply.code(204).send(null)
     return reply.code(202).send(await find(id))
   })
 
@@ -190,6 +192,17 @@ export function memberRoutes (instance: FastifyInstance): void {
       if (reason === null || !(error instanceof Problem) || error.code !== 'NO_LEADER') throw error
       throw new Problem('NO_MAJORITY', { reason }, { cause: error })
     }
+  }
+
+  /** Ends the drain of the member early if the caller would otherwise not see the removal. */
+  async function waitForRemoval (id: string, timeoutMs: number): Promise<boolean> {
+    const reserveMs = Math.min(removalMs, timeoutMs)
+    if (await raft.waitForRole(id, timeoutMs - reserveMs)) return true
+    if (timeoutMs === 0) return false
+    // A member that is the leader gets its drain from its successor. A leader of release 0.4.0 knows no drain.
+    const endDrain = (): void => void raft.leaderQueries.ask('end-drain', id).catch(() => {})
+    const repetition = setInterval(endDrain, 200)
+    return await raft.waitForRole(id, reserveMs).finally(() => clearInterval(repetition))
   }
 
   async function find (id: string): Promise<Static<typeof memberSchema>> {

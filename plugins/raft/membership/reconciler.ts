@@ -1,6 +1,7 @@
 import type { Database, NodeRecord } from '../../../storage/database/database.ts'
 import { isJoint, isVoter, type Configuration, type MemberChange, type MemberStatus, type NodeId } from '../core/index.ts'
 import type { Runtime } from '../runtime/runtime.ts'
+import type { Drains } from './drains.ts'
 import { bestTransferee } from './leadership-transfer.ts'
 import type { Replacement } from './replacement.ts'
 
@@ -9,9 +10,7 @@ export interface ReconcilerOptions {
   runtime: Runtime
   nodeId: NodeId
   replacement: Pick<Replacement, 'isSettled'>
-  isConnected: (id: NodeId) => boolean
-  /** Time for which a connected node stays a member after its removal has started. */
-  drainSeconds: number
+  drains: Pick<Drains, 'isOver'>
   /** Called before a configuration change is proposed. */
   onChange: (changes: readonly MemberChange[]) => void
 }
@@ -26,19 +25,11 @@ const intervalMs = 100
  * @returns the timer, which the caller must clear
  */
 export function startReconciler (options: ReconcilerOptions): NodeJS.Timeout {
-  const { database, runtime, nodeId, replacement, isConnected, drainSeconds, onChange } = options
+  const { database, runtime, nodeId, replacement, drains, onChange } = options
   const rounds = new CatchUpRounds()
-  const leavingSince = new Map<NodeId, number>()
-
-  /** A leaving node is unready, but serves its clients until the load balancers have noticed. */
-  function isDraining (id: NodeId): boolean {
-    const since = leavingSince.get(id) ?? performance.now()
-    leavingSince.set(id, since)
-    return isConnected(id) && performance.now() - since < drainSeconds * 1000
-  }
 
   function isDue (node: NodeRecord, { type }: MemberChange): boolean {
-    if (type === 'remove') return !isDraining(node.id)
+    if (type === 'remove') return drains.isOver(node.id)
     const getsFirstRole = node.role === 'voter' ? type === 'voter' : node.state === 'joining'
     return !getsFirstRole || replacement.isSettled(node)
   }

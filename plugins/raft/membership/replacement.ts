@@ -20,7 +20,7 @@ const retryMs = 500
  * On the leader, removes the earlier ids of a node that has lost its data and has joined again.
  *
  * The decision falls once, right before the new node gets its role. A node that has its role never
- * replaces another one, so a later partition removes nobody. See docs/decisions/0194.
+ * replaces another one, so a later partition removes no member. See docs/decisions/0194.
  */
 export class Replacement {
   readonly #options: ReplacementOptions
@@ -59,7 +59,7 @@ export class Replacement {
       return
     }
     for (const { id } of predecessors) {
-      // A leader that is cut off reaches nobody, and would forward its request to the next leader.
+      // A leader that is cut off reaches no node, and would send its request to its successor.
       if (!leadsMajority()) return
       const outcome = await propose({ kind: 'node-remove', id })
       if (!outcome.ok) throw new Error(outcome.code)

@@ -12,7 +12,7 @@ const old: NodeRecord = { ...fresh, id: 'old', state: 'voter', peerAddress: '10.
 
 t.test('a node has the place of a member with its name, its role and one of its addresses', async (t) => {
   const local = { apiAddress: '127.0.0.1:9000' }
-  const cases: Array<[string, Partial<NodeRecord>, Partial<NodeRecord>, boolean]> = [
+  const cases: Array<[string, object, object, boolean]> = [
     ['the client address, as a pod', {}, {}, true],
     ['the peer address', {}, { peerAddress: fresh.peerAddress, apiAddress: 'other:9000' }, true],
     ['a member that never became a voter', {}, { state: 'catching up' }, true],
@@ -53,13 +53,13 @@ function startLeader (members: NodeRecord[], isAlive: (node: NodeRecord) => Prom
 t.test('removes all earlier ids before the new node gets its vote', async (t) => {
   const leader = startLeader([old, { ...old, id: 'older' }], async () => false)
   t.equal(leader.isSettled(), false)
-  await waitFor(leader.isSettled)
+  await waitFor(leader.isSettled, 'the decision')
   t.strictSame(leader.removed, ['old', 'older'])
 })
 
-t.test('removes nobody if a live member has the same place', async (t) => {
+t.test('removes no member if a live member has the same place', async (t) => {
   const leader = startLeader([old, { ...old, id: 'twin' }], async ({ id }) => id === 'twin')
-  await waitFor(leader.isSettled)
+  await waitFor(leader.isSettled, 'the decision')
   t.strictSame(leader.removed, [])
 })
 
@@ -69,12 +69,12 @@ t.test('asks again if a member does not say whether it reaches the old node', as
     if (++checks === 1) throw new Error('timeout')
     return true
   })
-  await waitFor(leader.isSettled)
+  await waitFor(leader.isSettled, 'the decision')
   t.equal(checks, 2)
   t.strictSame(leader.removed, [])
 })
 
-t.test('removes nobody if the leader was cut off during its check', async (t) => {
+t.test('removes no member if the leader was cut off during its check', async (t) => {
   const leader = startLeader([old], async () => {
     leader.leadsMajority = false
     return false
