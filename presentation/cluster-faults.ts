@@ -6,7 +6,7 @@ export interface Node extends Omit<Member, 'role' | 'state'> {
   state: string
   /** URL for clients. Empty if the node has not reported its URL yet. */
   url: string
-  /** Null if this machine cannot connect to the node. */
+  /** Null if the node does not respond. */
   health: Health | null
   /** Digests of the authentication files by setting. Visible only to callers with the admin role. */
   authFiles?: Record<string, string> | undefined
@@ -24,35 +24,83 @@ const solutions: Record<string, string> = {
   clock: 'On this node, run: timedatectl set-ntp true',
   'clock-jump': 'On this node, run: timedatectl set-ntp true',
   raft: 'If the problem remains, check the log output of the node, then restart it: changewell serve',
-  voters: 'Check the network between the nodes. To see all connections, run: changewell member list',
+  voters: 'These nodes run, so check their peer addresses, firewalls and certificates: changewell member list',
 }
+
+const checkAgain = 'Wait a moment, then check again: changewell status'
+
+/** The state of a node that waits to join a cluster, or was removed from it. */
+export const notMember = 'not a member'
 
 /** Lists the problems of a cluster. */
 export function findFaults (leader: string | null, nodes: readonly Node[]): Fault[] {
-  const stopped = nodes.filter(({ reachable, health }) => reachable === false && health === null)
-  const faults = stopped.map(({ id, name, url }) => ({
-    problem: `Node ${name || id} at ${url} does not respond.`,
-    solution: `Start the node: changewell serve. If its data is lost, remove the node: changewell member remove ${id}`,
-  }))
-  if (leader === null) {
+  const stopped = stoppedOf(nodes)
+  const running = nodes.filter((node) => !stopped.includes(node))
+  // The responding node can be the only one without a leader. It then reports the cause itself.
+  const lacksLeader = leader === null && !nodes.some(({ state, health }) => state === notMember || health?.checks.raft === 'ok')
+  const faults = stopped.map((node) => stoppedFault(node, running, lacksLeader))
+  if (lacksLeader) {
     faults.push({
       problem: 'The cluster has no leader, so writes fail.',
       solution: 'Start the stopped nodes: changewell serve. If most nodes are lost for good, run: changewell recover --help',
     })
   }
-  for (const { id, name, url, health } of nodes) {
-    for (const reason of health?.reasons ?? []) {
-      const [, check = '', text = reason] = /^([a-z-]+): (.*)$/s.exec(reason) ?? []
-      // Skips the reasons that a fault above already explains.
-      if ((check === 'voters' && stopped.length > 0) || (check === 'raft' && leader === null)) continue
-      faults.push({
-        problem: `Node ${name || id} reports: ${text}.`,
-        solution: solutions[check] ??
-          `To put the node back into service, run: curl -X PUT --json '{"up":true}' ${url}/health`,
-      })
-    }
+  const isExplained = (reason: string): boolean => reason.startsWith('voters: ')
+    ? unreachableIn(reason).every((id) => stopped.some((node) => node.id === id))
+    : lacksLeader && reason.startsWith('raft: no leader')
+  // A member drains itself while it leaves.
+  for (const node of nodes.filter(({ state }) => state !== 'leaving')) {
+    const reasons = node.health?.reasons.filter((reason) => !isExplained(reason)) ?? []
+    faults.push(...reasons.map((reason) => reportedFault(node, reason)))
   }
   return [...faults, ...differentFiles(nodes)]
+}
+
+/** Returns the ids of the voters that a reason of `GET /health` names as unreachable. */
+export function unreachableIn (reason: string): string[] {
+  return reason.startsWith('voters: ') ? reason.match(/\b[0-9a-f]{16}(?= at )/g) ?? [] : []
+}
+
+function stoppedOf (nodes: readonly Node[]): Node[] {
+  // Callers without the admin role do not get `reachable`.
+  const missed = nodes.flatMap(({ health }) => health?.reasons ?? []).flatMap(unreachableIn)
+  return nodes.filter(({ id, reachable = !missed.includes(id), health }) => !reachable && health === null)
+}
+
+function stoppedFault (node: Node, running: readonly Node[], lacksLeader: boolean): Fault {
+  const { id, name, url, state } = node
+  const problem = `Node ${name || id} at ${url} does not respond.`
+  // A removal needs a leader.
+  if (lacksLeader) return { problem, solution: 'Start the node with its data: changewell serve' }
+  if (state === 'leaving') return { problem, solution: `Its removal has started. ${checkAgain}` }
+  const remove = `changewell member remove ${id}`
+  const successor = running.find((other) => takesPlaceOf(other, node))
+  if (successor === undefined) {
+    return { problem, solution: `Start the node: changewell serve. If its data is lost, remove the node: ${remove}` }
+  }
+  const shared = successor.name === name ? 'name' : 'address'
+  return {
+    problem: `${problem} It seems to be replaced by ${successor.id}, which has the same ${shared}.`,
+    solution: `Unless you can start it again with its data, remove the old member: ${remove}`,
+  }
+}
+
+function takesPlaceOf (node: Node, old: Node): boolean {
+  return (['name', 'apiAddress', 'peerAddress'] as const).some((field) => Boolean(old[field]) && node[field] === old[field])
+}
+
+function reportedFault (node: Node, reason: string): Fault {
+  const [, check = '', text = reason] = /^([a-z-]+): (.*)$/s.exec(reason) ?? []
+  return { problem: `Node ${node.name || node.id} reports: ${text}.`, solution: solutionOf(node, check, text) }
+}
+
+function solutionOf ({ url }: Node, check: string, text: string): string {
+  if (text.includes('operator drained')) {
+    return `To put the node back into service, run: curl -X PUT --json '{"up":true}' ${url}/health`
+  }
+  if (text.includes('was removed')) return 'Stop the node. To see the cluster, ask a member: changewell status --url URL'
+  if (text.startsWith('no leader')) return 'Check the connections of this node to its peers: changewell member list'
+  return solutions[check] ?? checkAgain
 }
 
 /** A token that was removed from the file of only some nodes still works on the others. */

@@ -7,6 +7,18 @@ export function gauge (registry: Registry, name: string, help: string, read: () 
   registry.registerMetric(new Gauge({ name, help, registers: [], collect () { this.set(read()) } }))
 }
 
+/** Like `gauge`, but waits for the value. The gauge has no sample while the value is null. */
+export function optionalGauge (
+  registry: Registry, name: string, help: string, read: () => Promise<number | null>
+): void {
+  async function collect (this: Gauge): Promise<void> {
+    const value = await read()
+    if (value === null) this.remove()
+    else this.set(value)
+  }
+  registry.registerMetric(new Gauge({ name, help, registers: [], collect }))
+}
+
 /** Like `gauge`, but with labels. A sample disappears when `read` no longer returns it. */
 export function labeledGauge<Label extends string> (
   registry: Registry, name: string, help: string, labelNames: Label[], read: () => Samples<Label>

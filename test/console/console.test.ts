@@ -315,6 +315,7 @@ test('saves only the cluster settings that the user has edited', { skip }, async
   const { url } = await startNodeProcess(t)
   const page = await openPage(t, url, 'operations')
   await page.getByRole('cell', { name: 'leader' }).waitFor()
+  await page.getByText('The cluster tolerates no further failure').waitFor()
   await page.getByRole('button', { name: 'Edit' }).click()
   await send(url, 'PUT', 'cluster/settings', { historyChanges: 5000 })
   const editor = page.getByRole('textbox', { name: 'Cluster settings' })

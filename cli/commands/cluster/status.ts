@@ -10,43 +10,37 @@ import { ageText } from '../../terminal/time.ts'
 import { nullIfRefused, openCall, RejectedError, type Call } from '../../api/call.ts'
 import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
 import { healthAt } from './health-at.ts'
-import { findFaults, type Fault, type Node } from '../../../presentation/cluster-faults.ts'
+import { findFaults, notMember, type Fault, type Node } from '../../../presentation/cluster-faults.ts'
+import { describeTolerance } from '../../../presentation/cluster-tolerance.ts'
+import { faultToleranceOf } from '../../../model/fault-tolerance.ts'
 import { describeUpgrade, findUpgrade } from '../../../presentation/cluster-upgrade.ts'
 import type { ConsumerList } from '../../../model/consumer.ts'
 import { findConsumerFaults } from '../../../presentation/consumer-faults.ts'
 
 export default function status (command: Command): void {
   addNodeOptions(command)
-    .description('Shows every node of the cluster and the state of an upgrade, and explains how to fix problems. The exit code is 1 if the cluster has a problem. ' +
+    .description('Shows every node of the cluster, how many more failures it tolerates, and the state of an upgrade. Explains how to fix problems. The exit code is 1 if the cluster has a problem. ' +
       'Also names silent, failed, unready and rejecting consumers, which do not change the exit code. ' +
-      'Cells are empty if this machine cannot connect to the node, or if your credentials lack the admin role.')
+      'Cells are empty if the node does not respond, or if your credentials lack the admin role.')
     .option('--json', 'Print JSON')
     .action(run)
     .addHelpText('after', `
 Examples:
   changewell status
-  changewell status --json | jq .faults`)
+  changewell status --json | jq .faults
+  changewell status --json | jq .faultTolerance`)
 }
 
 async function run ({ url, json }: NodeOptions): Promise<void> {
   const call = await openCall(url)
   const cluster = (await call<Cluster>('GET', '/cluster')).body
-  const authFiles = await authFilesOf(call, cluster)
-  const protocol = url.startsWith('https:') ? 'https:' : 'http:'
-  const nodes = await Promise.all(cluster.members.map(async (member): Promise<Node> => {
-    const ownUrl = member.apiAddress === '' ? '' : `${protocol}//${member.apiAddress}`
-    const health = member.id === cluster.id ? await healthOf(call) : await healthAt(ownUrl, cluster.clusterId)
-    return { ...member, url: ownUrl, health, authFiles: authFiles.get(member.id) }
-  }))
-  // A node that waits to join a cluster is not a member.
-  if (!nodes.some(({ id }) => id === cluster.id)) {
-    nodes.push({ id: cluster.id, role: '', state: 'not a member', apiAddress: '', url, health: await healthOf(call) })
-  }
+  const nodes = await nodesOf(call, url, cluster)
   const faults = findFaults(cluster.leader, nodes)
+  const faultTolerance = toleranceOf(cluster, nodes)
   const { clusterVersion, upgrade } = findUpgrade(cluster, nodes)
   const list = await consumersOf(call)
   const consumers = list && { counts: list.counts, faults: findConsumerFaults(list) }
-  if (json) printJson({ leader: cluster.leader, nodes, faults, clusterVersion, upgrade, consumers })
+  if (json) printJson({ leader: cluster.leader, nodes, faults, faultTolerance, clusterVersion, upgrade, consumers })
   else {
     print(cluster.leader, nodes, faults)
     // Scripts use the rows and the exit code to decide whether the cluster works.
@@ -54,6 +48,7 @@ async function run ({ url, json }: NodeOptions): Promise<void> {
     if (stdout.isTTY && faults.length === 0 && (consumers?.faults.length ?? 0) === 0) {
       stdout.write(`\n${styled('green', 'No problems found.')}${consumers === null ? ' The consumers were not checked.' : ''}\n`)
     }
+    if (faultTolerance !== null) printTolerance(faultTolerance, faults)
     // An upgrade is not a problem, so scripts get the same rows and exit code during an upgrade.
     if (upgrade !== null) stderr.write(`\n${describeUpgrade(clusterVersion, upgrade).join('\n')}\n`)
     else if (stdout.isTTY) stdout.write(`\nCluster version: ${clusterVersion}\n`)
@@ -61,11 +56,48 @@ async function run ({ url, json }: NodeOptions): Promise<void> {
   if (faults.length > 0) process.exitCode = 1
 }
 
-/** Returns an empty map if the caller lacks the admin role, or if the node is too old. */
-async function authFilesOf (call: Call, { members }: Cluster): Promise<Map<string, Node['authFiles']>> {
+async function nodesOf (call: Call, url: string, cluster: Cluster): Promise<Node[]> {
+  const { id: ownId, clusterId, members } = cluster
+  const reports = await reportsOf(call, cluster)
+  const protocol = url.startsWith('https:') ? 'https:' : 'http:'
+  const nodes = await Promise.all(members.map(async (member): Promise<Node> => {
+    const { id, apiAddress, reachable } = member
+    const { health = null, authFiles } = reports.get(id) ?? {}
+    const node = { ...member, url: apiAddress === '' ? '' : `${protocol}//${apiAddress}`, health, authFiles }
+    if (id === ownId) return { ...node, health: await healthOf(call) }
+    const hasLostAddress = reachable === false && members.some((other) => other.reachable && other.apiAddress === apiAddress)
+    // A responding node of cluster version 1 drops the fields that it does not know.
+    const isComplete = health?.clusterVersionMax !== undefined
+    if (isComplete || hasLostAddress) return node
+    return { ...node, health: await healthAt(node.url, { id, clusterId }) ?? health }
+  }))
+  if (members.some(({ id }) => id === ownId)) return nodes
+  return [...nodes, { id: ownId, role: '', state: notMember, apiAddress: '', url, health: await healthOf(call) }]
+}
+
+/**
+ * Asks the members through the responding node, because this machine often cannot connect to them. Returns an empty map
+ * if the caller lacks the admin role, or if the node is too old.
+ */
+async function reportsOf (call: Call, { members }: Cluster): Promise<Map<string, ClusterHealth['nodes'][number]>> {
   if (members.length < 2) return new Map()
   const answer = await call<ClusterHealth>('GET', '/cluster/health').catch(nullIfRefused)
-  return new Map(answer?.body.nodes.map(({ id, authFiles }) => [id, authFiles]))
+  return new Map(answer?.body.nodes.map((report) => [report.id, report]))
+}
+
+/** Returns null if writes fail, or if the caller cannot see the health of the members. */
+function toleranceOf ({ faultTolerance, leader, reportedBy }: Cluster, nodes: readonly Node[]): number | null {
+  if (faultTolerance !== undefined) return faultTolerance
+  // Older nodes lack the field. Only callers with the admin role get `reportedBy`.
+  if (reportedBy === undefined) return null
+  return faultToleranceOf(leader, nodes.map((node) => node.reachable ? node : { ...node, health: null }))
+}
+
+/** Scripts get only the rows on standard output, and nothing on standard error while the cluster is healthy. */
+function printTolerance (faultTolerance: number, faults: readonly Fault[]): void {
+  const text = `\n${describeTolerance(faultTolerance)}\n`
+  if (stdout.isTTY) stdout.write(text)
+  else if (faults.length > 0) stderr.write(text)
 }
 
 /** Returns null if the caller can read no tenant, or if the node is too old or not ready. */

@@ -1,5 +1,6 @@
 import { useRef } from 'preact/hooks'
 import { findFaults } from '../../../presentation/cluster-faults.ts'
+import { describeTolerance } from '../../../presentation/cluster-tolerance.ts'
 import { describeUpgrade, findUpgrade } from '../../../presentation/cluster-upgrade.ts'
 import type { ConsumerList } from '../../../model/consumer.ts'
 import { findConsumerFaults } from '../../../presentation/consumer-faults.ts'
@@ -97,6 +98,7 @@ export function ClusterSection () {
         </div>
       </div>
       <h2>Nodes</h2>
+      {cluster.faultTolerance != null && error === undefined && <p>{describeTolerance(cluster.faultTolerance)}</p>}
       <Table
         label='Nodes' headings={['Name', 'Role', 'Address', 'Id', ...caller.admin ? healthHeadings : []]}
         rows={nodes.map(({ id, name, apiAddress, state, reachable, lastSeen, entriesBehind, health }) => [

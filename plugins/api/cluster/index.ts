@@ -9,6 +9,7 @@ import type { Catalog } from '../../../storage/rows/catalog.ts'
 import { settingsHash } from '../../../storage/apply/settings-hash.ts'
 import { rejectConditions } from '../../http/checks.ts'
 import { consistencyQuery, problems, withHeaders } from '../../http/route-schemas.ts'
+import { faultToleranceMeter } from './fault-tolerance.ts'
 import { clusterHealthRoute } from './health.ts'
 import { healthCheckTestRoute } from './health-check-test.ts'
 import { memberRoutes } from './members.ts'
@@ -27,20 +28,26 @@ const settingsTag = {
 async function cluster (instance: FastifyInstance, { version }: { version: string }): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
   const { database, raft } = app
+  const measureTolerance = faultToleranceMeter(instance)
+
+  async function detailsOfMembers () {
+    const [report, faultTolerance] = await Promise.all([reportOf(raft), measureTolerance()])
+    return { faultTolerance, ...report }
+  }
 
   app.get('/cluster', {
     config: { role: 'any' },
     schema: {
       operationId: 'getCluster',
       summary: 'Get the cluster status',
-      description: 'Returns the leader and the members as this node knows them. If authentication is enabled, only the role `admin` gets the checksum and the details of each member.',
+      description: 'Returns the leader and the members as this node knows them. If authentication is enabled, only the role `admin` gets the checksum, the fault tolerance and the details of each member.',
       tags: ['cluster'],
       response: { 200: clusterSchema, ...problems },
     },
   }, async (request) => {
     const { isAdmin } = app.access.of(request)
     const { nodeId, leader, term } = raft.status
-    const members = isAdmin ? await reportOf(raft) : { members: raft.members.map(addressOf) }
+    const members = isAdmin ? await detailsOfMembers() : { members: raft.members.map(addressOf) }
     return {
       id: nodeId,
       clusterId: database.clusterId,
@@ -119,4 +126,4 @@ function missingIn (
   return [...names].filter((name) => name !== undefined && catalog.tenant(name) === null) as string[]
 }
 
-export default fp(cluster, { name: 'api/cluster', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'replicated-access', 'readiness'] })
+export default fp(cluster, { name: 'api/cluster', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'replicated-access', 'readiness', 'metrics'] })

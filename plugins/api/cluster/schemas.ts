@@ -139,6 +139,9 @@ export const cluster = Type.Object({
     index: Type.Integer({ description: 'Index of the last applied Raft log entry.' }),
     value: Type.String({ description: 'Checksum of all applied writes. Nodes with the same `index` have the same value.' }),
   }, { description: 'Checksum for comparing the data of the nodes.' })),
+  faultTolerance: Type.Optional(Type.Union([Type.Integer({ minimum: 0 }), Type.Null()], {
+    description: 'Number of further voters that can fail while writes continue: the working voters minus the majority. A voter works if it responds to this node within a second, has caught up, and can write to its disk. Null if this node finds no working leader or no working majority.',
+  })),
   reportedBy: Type.Optional(reportedBy),
   members: Type.Array(memberSeen, { description: 'Members of the cluster.' }),
 }, {
@@ -151,6 +154,7 @@ export const cluster = Type.Object({
     term: 3,
     revision: 1042,
     checksum: { revision: 1042, index: 5120, value: '8b38a884' },
+    faultTolerance: 0,
     reportedBy: exampleMember.id,
     members: [exampleMember],
   }],

@@ -29,15 +29,16 @@ test('shows every node of a cluster, and explains a stopped node', async (t) => 
   const [first, , last] = cluster.nodes
   const status = async () => {
     const { code, stdout } = await run(t, ['status', '--json', '--url', first!.url])
-    return { code, ...JSON.parse(stdout) as { nodes: Node[], faults: Array<{ problem: string, solution: string }> } }
+    return { code, ...JSON.parse(stdout) as { nodes: Node[], faultTolerance: number, faults: Array<{ problem: string, solution: string }> } }
   }
   const health = { version: /./ }
-  matches(t, await status(), { code: 0, nodes: [{ health }, { health }, { health }], faults: [] })
+  matches(t, await status(), { code: 0, nodes: [{ health }, { health }, { health }], faults: [], faultTolerance: 1 })
   const { id, name } = last!
   await last!.kill()
   await waitFor(async () => (await status()).nodes.some(({ reachable }) => reachable === false), 'the loss of the node', 60)
-  const { code, faults } = await status()
+  const { code, faults, faultTolerance } = await status()
   t.equal(code, 1)
+  t.equal(faultTolerance, 0)
   matches(t, faults[0], { problem: containing(`Node ${name} at http`), solution: containing(`changewell member remove ${id}`) })
   t.equal(faults.length, 1, 'reports the problem once')
 })
@@ -61,14 +62,15 @@ test('reports a node that still has a removed token in its file', async (t) => {
   await waitFor(async () => (await status()).code === 0, 'equal files')
 })
 
-test('does not show another cluster at the address of a member as that member', async (t) => {
+test('does not show another node at the address of a member as that member', async (t) => {
   const [own, foreign] = await Promise.all([startNode(t), startNode(t)])
   for (const [id, { port }] of [['00000000000000aa', own], ['00000000000000bb', foreign]] as const) {
     const member = { id, role: 'replica', peerAddress: `127.0.0.1:${await freePort()}`, apiAddress: `127.0.0.1:${port}` }
     t.equal((await own.post('/cluster/members?wait=0', member)).status, 202)
   }
   const { nodes } = JSON.parse((await run(t, ['status', '--json', '--url', own.url])).stdout) as { nodes: Node[] }
-  t.equal(nodes.find(({ url }) => url === own.url)?.health?.status, 'up')
+  t.equal(nodes.find(({ state }) => state === 'voter')?.health?.status, 'up')
+  t.equal(nodes.find(({ id }) => id === '00000000000000aa')?.health, null)
   t.equal(nodes.find(({ url }) => url === foreign.url)?.health, null)
 })
 
@@ -92,4 +94,33 @@ test('names a command for each problem', async (t) => {
   matches(t, faultsOf('disk: disk almost full (5 bytes free)'), [{ problem: 'Node a reports: disk almost full (5 bytes free).', solution: /settings set historyDays=30/ }])
   matches(t, faultsOf('an operator drained the node'), [{ solution: /curl .* http:\/\/a:1\/health$/ }])
   matches(t, findFaults(null, [node]), [{ problem: 'The cluster has no leader, so writes fail.', solution: /changewell serve/ }])
+})
+
+test('names the step that fits the state of a member', async (t) => {
+  const [a, b, c] = ['a', 'b', 'c'].map((letter) => letter.repeat(16)) as [string, string, string]
+  const node = (id: string, reasons: string[] | null, more: Partial<Node> = {}): Node => {
+    const checks = { raft: reasons?.find((reason) => reason.startsWith('raft')) ?? 'ok' }
+    const health = reasons && { status: 'up' as const, reasons, version: '0.1.0', revision: 1, uptimeSeconds: 1, checks }
+    return { id, name: id[0]!, role: 'voter', state: 'voter', apiAddress: `${id}:1`, url: `http://${id}:1`, health, ...more }
+  }
+  const misses = (id: string): string => `voters: unreachable: ${id} at host:9001`
+  const noLeader = 'raft: no leader: only 1 of 3 voters are reachable'
+  const lost = { reachable: false }
+  const cases: [string, string | null, Node[], RegExp[]][] = [
+    ['no admin role', a, [node(a, [misses(b)]), node(b, null)], [/^Start the node.*member remove b{16}$/]],
+    ['the same name', a, [node(a, [misses(b)]), node(b, null, { ...lost, name: 'a' })], [/old member: .*remove b{16}$/]],
+    ['the same address', a, [node(a, []), node(b, null, { ...lost, apiAddress: `${a}:1` })], [/old member: .*remove b{16}$/]],
+    ['two live nodes with one name', a, [node(a, [misses(b)]), node(b, [], { ...lost, name: 'a' })], [/firewalls/]],
+    ['a stopped node and a partition', a, [node(a, [misses(c)]), node(b, null, lost), node(c, [])], [/^Start/, /firewalls/]],
+    ['a live member that leaves', a, [node(a, []), node(b, ['the node is leaving'], { state: 'leaving' })], []],
+    ['a stopped member that leaves', a, [node(a, []), node(b, null, { ...lost, state: 'leaving' })], [/^Its removal has started/]],
+    ['a shutdown', a, [node(a, ['the node is shutting down'])], [/^Wait a moment/]],
+    ['no majority', null, [node(a, [noLeader]), node(b, null, lost)], [/with its data: changewell serve$/, /recover/]],
+    ['an isolated node', null, [node(a, [noLeader]), node(b, [], lost)], [/connections of this node/]],
+    ['a failed disk', null, [node(a, ['raft: storage failed: EIO'])], [/recover/, /restart it/]],
+    ['a removed node', null, [node(a, ['raft: this node was removed from the cluster'], { state: 'not a member' })], [/^Stop the node/]],
+  ]
+  for (const [name, leader, nodes, expected] of cases) {
+    matches(t, findFaults(leader, nodes).map(({ solution }) => solution), expected, name)
+  }
 })
