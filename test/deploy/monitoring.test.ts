@@ -39,6 +39,11 @@ const cases: Record<string, { firing: Series, quiet: Series, minutes?: number }>
   NodeDown: { firing: { up: '0x40' }, quiet: { up: '1x37 0x2' } },
   NodeNotReady: { firing: { changewell_ready: '0x40' }, quiet: { changewell_ready: '1x30 0x9' } },
   NoLeader: { firing: { changewell_raft_has_leader: '1x37 0x2' }, quiet: { changewell_raft_has_leader: '1x39 0' } },
+  NoFaultTolerance: {
+    firing: { 'changewell_fault_tolerance{pod="a"}': '1x28 0x11', 'changewell_fault_tolerance{pod="b"}': '1x28 0x11', changewell_voters: '4x40' },
+    // A rolling restart that takes three minutes for each node
+    quiet: { changewell_fault_tolerance: '1x31 0x8', changewell_voters: '3x40' },
+  },
   LeaderUnstable: {
     firing: { changewell_raft_leader_changes_total: '0+1x40' }, quiet: { changewell_raft_leader_changes_total: '1x30 7x9' },
   },
@@ -126,6 +131,17 @@ test('the alert rules pass promtool check rules', { skip }, async (t) => {
 test('each alert fires for its fault, and only for jobs of Changewell', { skip }, async (t) => {
   t.strictSame(Object.keys(cases).map((name) => `Changewell${name}`), rules.map(({ alert }) => alert))
   t.match(testRules(t, rulesPath, cases, 'job="changewell"', 'job="shop"'), 'SUCCESS')
+})
+
+test('the alert for the fault tolerance ignores small clusters, and the view of a single node', { skip }, async (t) => {
+  const { firing } = cases.NoFaultTolerance!
+  for (const quiet of [
+    { changewell_fault_tolerance: '0x40', changewell_voters: '1x40' },
+    { changewell_fault_tolerance: '0x40', changewell_voters: '2x40' },
+    { 'changewell_fault_tolerance{pod="a"}': '0x40', 'changewell_fault_tolerance{pod="b"}': '1x40', changewell_voters: '5x40' },
+  ] as Series[]) {
+    t.match(testRules(t, rulesPath, { NoFaultTolerance: { firing, quiet } }, 'job="changewell"', 'job="shop"'), 'SUCCESS')
+  }
 })
 
 test('the PrometheusRule has the same alerts, for its own cluster only', { skip: without('promtool', 'helm') }, async (t) => {

@@ -41,6 +41,20 @@ groups:
           summary: '{{ $labels.instance }} has no leader'
           description: The node cannot process writes. Check that a majority of the voters runs and can connect to each other.
 
+      # A rolling restart of three nodes also has no spare voter, but ends sooner.
+      - alert: ChangewellNoFaultTolerance
+        expr: |
+          max by (namespace, job) (changewell_fault_tolerance{job=~".*changewell.*"}) == 0
+          and max by (namespace, job) (changewell_voters{job=~".*changewell.*"}) >= 3
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.job }} tolerates {{ $value }} more failures'
+          description: >-
+            Writes stop if another voter fails, so restart no working node. Run "changewell status" to find the failed voter.
+            Repair it, or remove it with "changewell member remove ID" if another node has replaced it.
+
       - alert: ChangewellLeaderUnstable
         expr: increase(changewell_raft_leader_changes_total{job=~".*changewell.*"}[15m]) > 10
         labels:
