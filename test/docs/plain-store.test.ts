@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { test, type Test } from 'tap'
 import { Network, withoutHosts, type Host } from '../discovery/network/network.ts'
 import { program } from '../support/build.ts'
+import { matches } from '../support/matches.ts'
 import { project } from '../support/project.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -70,7 +71,7 @@ test('the commands of the page run a cluster that survives its leader', { skip: 
   async function check (block: string): Promise<void> {
     for (const { command, pattern } of examplesOf(block)) {
       if (/^\w+=/.test(command)) variables += `${command}\n`
-      else t.match(await run(command), pattern)
+      else matches(t, await run(command), pattern)
     }
   }
 
@@ -78,7 +79,7 @@ test('the commands of the page run a cluster that survives its leader', { skip: 
     const { command, pattern } = examplesOf(block)[0]!
     const shell = startShell(t, machine, home, bin, variables + command)
     await waitFor(() => shell.output.includes('"atEnd":true}}\n') || hasEnded(shell), 'the end of the feed')
-    t.match(shell.output, pattern)
+    matches(t, shell.output, pattern)
     t.notOk(hasEnded(shell), 'the feed stays open')
     return shell
   }
@@ -95,7 +96,8 @@ test('the commands of the page run a cluster that survives its leader', { skip: 
 
   const cluster = JSON.parse(await run('curl $tls https://10.0.0.1:9000/cluster'))
   t.equal(cluster.leader, cluster.id, 'the first node is the leader')
-  t.strictSame(cluster.members.map(({ apiAddress }: { apiAddress: string }) => apiAddress).sort(), addresses.map((address) => `${address}:9000`))
+  const advertised = cluster.members.map(({ apiAddress }: { apiAddress: string }) => apiAddress)
+  t.strictSame(advertised.sort(), addresses.map((address) => `${address}:9000`))
   t.match(await run('! curl -sS --cacert certs/ca.pem https://10.0.0.1:9000/cluster'), /^curl: /, 'a client needs a certificate')
 
   const [write, resume, restart] = blocksOf('Lose the leader') as [string, string, string]

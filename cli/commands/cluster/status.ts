@@ -65,7 +65,8 @@ async function nodesOf (call: Call, url: string, cluster: Cluster): Promise<Node
     const { health = null, authFiles } = reports.get(id) ?? {}
     const node = { ...member, url: apiAddress === '' ? '' : `${protocol}//${apiAddress}`, health, authFiles }
     if (id === ownId) return { ...node, health: await healthOf(call) }
-    const hasLostAddress = reachable === false && members.some((other) => other.reachable && other.apiAddress === apiAddress)
+    const hasLostAddress = reachable === false &&
+      members.some((other) => other.reachable && other.apiAddress === apiAddress)
     // A responding node of cluster version 1 drops the fields that it does not know.
     const isComplete = health?.clusterVersionMax !== undefined
     if (isComplete || hasLostAddress) return node

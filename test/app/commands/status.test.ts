@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { test } from 'tap'
-import { findFaults, type Node } from '../../../presentation/cluster-faults.ts'
+import { findFaults, type Fault, type Node } from '../../../presentation/cluster-faults.ts'
 import { files, tokenOf } from '../../auth/files.ts'
 import { Cluster } from '../../support/cluster/cluster.ts'
 import { freePort } from '../../support/free-port.ts'
@@ -29,7 +29,7 @@ test('shows every node of a cluster, and explains a stopped node', async (t) => 
   const [first, , last] = cluster.nodes
   const status = async () => {
     const { code, stdout } = await run(t, ['status', '--json', '--url', first!.url])
-    return { code, ...JSON.parse(stdout) as { nodes: Node[], faultTolerance: number, faults: Array<{ problem: string, solution: string }> } }
+    return { code, ...JSON.parse(stdout) as { nodes: Node[], faultTolerance: number, faults: Fault[] } }
   }
   const health = { version: /./ }
   matches(t, await status(), { code: 0, nodes: [{ health }, { health }, { health }], faults: [], faultTolerance: 1 })
