@@ -99,6 +99,7 @@ function solutionOf ({ url }: Node, check: string, text: string): string {
     return `To put the node back into service, run: curl -X PUT --json '{"up":true}' ${url}/health`
   }
   if (text.includes('was removed')) return 'Stop the node. To see the cluster, ask a member: changewell status --url URL'
+  if (text.endsWith('an election is in progress')) return checkAgain
   if (text.startsWith('no leader')) return 'Check the connections of this node to its peers: changewell member list'
   return solutions[check] ?? checkAgain
 }

@@ -97,8 +97,10 @@ export function ClusterSection () {
           )}
         </div>
       </div>
-      <h2>Nodes</h2>
-      {cluster.faultTolerance != null && error === undefined && <p>{describeTolerance(cluster.faultTolerance)}</p>}
+      <div class='heading'>
+        <h2>Nodes</h2>
+        {cluster.faultTolerance != null && error === undefined && <span>{describeTolerance(cluster.faultTolerance)}</span>}
+      </div>
       <Table
         label='Nodes' headings={['Name', 'Role', 'Address', 'Id', ...caller.admin ? healthHeadings : []]}
         rows={nodes.map(({ id, name, apiAddress, state, reachable, lastSeen, entriesBehind, health }) => [

@@ -117,6 +117,7 @@ test('names the step that fits the state of a member', async (t) => {
     ['a shutdown', a, [node(a, ['the node is shutting down'])], [/^Wait a moment/]],
     ['no majority', null, [node(a, [noLeader]), node(b, null, lost)], [/with its data: changewell serve$/, /recover/]],
     ['an isolated node', null, [node(a, [noLeader]), node(b, [], lost)], [/connections of this node/]],
+    ['an election', a, [node(a, ['raft: no leader: an election is in progress'])], [/^Wait a moment/]],
     ['a failed disk', null, [node(a, ['raft: storage failed: EIO'])], [/recover/, /restart it/]],
     ['a removed node', null, [node(a, ['raft: this node was removed from the cluster'], { state: 'not a member' })], [/^Stop the node/]],
   ]
