@@ -88,7 +88,8 @@ test('the commands of the page run a cluster that survives its leader', { skip: 
   addresses.forEach((address, index) => cpSync(join(home, address), folders[index]!, { recursive: true }))
 
   const [settings, starts, wait] = blocksOf('Start the nodes') as [string, string, string]
-  const serve = (command: string, index: number): Shell => startShell(t, hosts[index]!, folders[index]!, bin, settings + command)
+  const serve = (command: string, index: number): Shell => (
+    startShell(t, hosts[index]!, folders[index]!, bin, settings + command))
   const nodes = starts.trimEnd().split('\n').map(serve)
   await check(wait)
   await check(blocksOf('Write and read')[0]!)

@@ -53,6 +53,7 @@ export function ClusterSection () {
   if (value === undefined) return <Failure error={error} />
 
   const { cluster, nodes, metrics } = value
+  const { faultTolerance = null } = cluster
   const faults = [...findFaults(cluster.leader, nodes), ...consumers == null ? [] : findConsumerFaults(consumers)]
   const { clusterVersion, upgrade } = findUpgrade(cluster, nodes)
   const isChecked = nodes.every(({ health }) => health !== null) && consumers !== undefined && error === undefined
@@ -97,28 +98,30 @@ export function ClusterSection () {
           )}
         </div>
       </div>
-      <div class='heading'>
-        <h2>Nodes</h2>
-        {cluster.faultTolerance != null && error === undefined && <span>{describeTolerance(cluster.faultTolerance)}</span>}
-      </div>
-      <Table
-        label='Nodes' headings={['Name', 'Role', 'Address', 'Id', ...caller.admin ? healthHeadings : []]}
-        rows={nodes.map(({ id, name, apiAddress, state, reachable, lastSeen, entriesBehind, health }) => [
-          <span key='name' class={`node ${reachable === false ? 'bad' : ''}`}>{name}</span>,
-          id === cluster.leader ? <b>leader</b> : state,
-          apiAddress || 'unknown',
-          <code key='id'>{id}</code>,
-          ...caller.admin
-            ? [
-                entriesBehind === undefined ? '' : numberText(entriesBehind),
-                lastSeen === undefined ? '' : `${ageText((Date.now() - Date.parse(lastSeen)) / 1000)} ago`,
-                health?.version,
-                health?.databaseBytes === undefined ? '' : bytesText(health.databaseBytes),
-                health?.diskFreeBytes == null ? '' : bytesText(health.diskFreeBytes),
-              ]
-            : [],
-        ])}
-      />
+      <section>
+        <div class='heading'>
+          <h2>Nodes</h2>
+          {faultTolerance !== null && error === undefined && <span>{describeTolerance(faultTolerance)}</span>}
+        </div>
+        <Table
+          label='Nodes' headings={['Name', 'Role', 'Address', 'Id', ...caller.admin ? healthHeadings : []]}
+          rows={nodes.map(({ id, name, apiAddress, state, reachable, lastSeen, entriesBehind, health }) => [
+            <span key='name' class={`node ${reachable === false ? 'bad' : ''}`}>{name}</span>,
+            id === cluster.leader ? <b>leader</b> : state,
+            apiAddress || 'unknown',
+            <code key='id'>{id}</code>,
+            ...caller.admin
+              ? [
+                  entriesBehind === undefined ? '' : numberText(entriesBehind),
+                  lastSeen === undefined ? '' : `${ageText((Date.now() - Date.parse(lastSeen)) / 1000)} ago`,
+                  health?.version,
+                  health?.databaseBytes === undefined ? '' : bytesText(health.databaseBytes),
+                  health?.diskFreeBytes == null ? '' : bytesText(health.diskFreeBytes),
+                ]
+              : [],
+          ])}
+        />
+      </section>
     </>
   )
 }
