@@ -122,6 +122,11 @@ const schemas = {
   authPolicy: text({
     default: '', description: 'Access policy (JSON). Without a policy, authenticated callers have full access. Reloaded on change.',
   }),
+  authServiceAccounts: flag({
+    default: false,
+    description: 'Accepts the ServiceAccount tokens of the Kubernetes in which this node runs, as the issuer kubernetes with the audience ' +
+      'changewell. Does not switch authentication on.',
+  }),
   authStaleSeconds: seconds(300, 2, 604_800,
     'Time for which a node without contact to the leader still accepts tokens and applies rules. The files always apply.'),
   authFailuresMax: count('failures', 20, 1, 1_000_000,
@@ -288,6 +293,13 @@ function userDirectory (base: string | undefined, inHome: string, { HOME, USERPR
   if (base !== undefined && isAbsolute(base)) return join(base, 'changewell')
   const home = HOME ?? USERPROFILE ?? ''
   return isAbsolute(home) ? join(home, inHome, 'changewell') : null
+}
+
+/** Returns the URL of the API server of Kubernetes, or null outside of a pod. */
+export function kubernetesApiServer (environment: Environment = process.env): string | null {
+  const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '443' } = environment
+  if (host === '') return null
+  return host.includes(':') ? `https://[${host}]:${port}` : `https://${host}:${port}`
 }
 
 /** Returns the environment of this process with additional variables, for a child process. */

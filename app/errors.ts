@@ -211,6 +211,13 @@ export const errors: ErrorTable = {
     detail: ({ issuer }) => `Issuer ${quoted(issuer)} does not exist. Check its name.`,
     example: { issuer: 'corp' },
   },
+  ISSUER_READ_ONLY: {
+    status: 409,
+    title: 'Read-only issuer',
+    detail: ({ issuer, setting }) => `Issuer ${quoted(issuer)} comes from the setting ${setting} of this node, so the API cannot ` +
+      'change it. To remove it, set this setting to false on every node. To add another issuer, choose another name.',
+    example: { issuer: 'kubernetes', setting: 'CHANGEWELL_AUTH_SERVICE_ACCOUNTS' },
+  },
   ISSUER_UNAVAILABLE: {
     status: 503,
     title: 'Issuer unavailable',

@@ -2,6 +2,7 @@ import type { FastifyBaseLogger, FastifyInstance } from 'fastify'
 import api from '../plugins/api/index.ts'
 import auth from '../plugins/auth/index.ts'
 import jwt from '../plugins/auth/jwt/index.ts'
+import { PodIssuer } from '../plugins/auth/jwt/pod-issuer.ts'
 import replicatedAccess from '../plugins/auth/replicated.ts'
 import consoleRoutes from '../plugins/console/index.ts'
 import consul from '../plugins/consul/index.ts'
@@ -38,7 +39,7 @@ import storage from '../plugins/storage/index.ts'
 import tls, { Tls } from '../plugins/tls/index.ts'
 import webhooks from '../plugins/webhooks/index.ts'
 import writes from '../plugins/writes/index.ts'
-import type { Config } from './config.ts'
+import { kubernetesApiServer, type Config } from './config.ts'
 import { explainedErrors } from './errors-page.ts'
 import { errors } from './errors.ts'
 import { createHttpServer, requestIds } from './http-server.ts'
@@ -55,6 +56,9 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
   await assertNotRecovering(config.dataDir)
   // A node that joins a cluster can start even if its data was lost. It then joins with a new id.
   if (config.join === '' && config.discovery === 'raw') await assertDataPresent(config.dataDir)
+  const podIssuer = config.authServiceAccounts
+    ? await PodIssuer.open(kubernetesApiServer(), config.kubernetesServiceAccountDir)
+    : null
   const security = await Tls.open(config, logger)
   const nextRequestId = requestIds()
   const app = createHttpServer(config, logger, security, nextRequestId)
@@ -82,7 +86,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     await app.register(raft)
     await app.register(retention)
     await app.register(replicatedAccess)
-    await app.register(jwt)
+    await app.register(jwt, { podIssuer })
     await app.register(fairness)
     await app.register(feed)
     await app.register(minRevision)

@@ -53,6 +53,7 @@ export interface Problems {
   TOO_MANY_ATTEMPTS: { retryAfterSeconds: number }
   SIGN_IN_FAILED: { issuer: string, reason: string }
   ISSUER_NOT_FOUND: { issuer: string }
+  ISSUER_READ_ONLY: { issuer: string, setting: string }
   ISSUER_UNAVAILABLE: { issuer: string, reason: string }
   HOST_NOT_ALLOWED: { host: string }
   RIGHTS_CHANGED: { identity: string | null, revision?: number | undefined }

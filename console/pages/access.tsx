@@ -1,4 +1,5 @@
 import { Audit } from './access/audit.tsx'
+import { Issuers } from './access/issuers.tsx'
 import { Rules } from './access/rules.tsx'
 import { Tokens } from './access/tokens.tsx'
 import { useCaller } from '../api/caller.ts'
@@ -29,6 +30,7 @@ export function AccessPage ({ part = 'tokens' }: { part: string | undefined }) {
         </Notice>
       )}
       {part === 'rules' ? <Rules /> : part === 'audit' ? <Audit /> : <Tokens />}
+      {part === 'rules' && admin && <Issuers />}
     </>
   )
 }

@@ -86,9 +86,11 @@ async function replicatedAccess (app: FastifyInstance): Promise<void> {
     return new Problem('UNAUTHENTICATED', { reason: `anonymous callers do not have the ${role} role`, schemes: ['Bearer'] })
   })
 
+  // A node with files identifies pods before the cluster has its first rule.
+  const needsTrust = (): boolean => app.config.authServiceAccounts ? access.isOn : access.isReplicated
   let hadTrust = false
   const stops = [
-    repeat(trustIntervalMs, async () => { if (access.isReplicated) await trust.renew() }),
+    repeat(trustIntervalMs, async () => { if (needsTrust()) await trust.renew() }),
     repeat(trustIntervalMs, async () => {
       if (!access.isReplicated || trust.isValid === hadTrust) return
       hadTrust = !hadTrust

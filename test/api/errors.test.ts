@@ -4,6 +4,7 @@ import { errors } from '../../app/errors.ts'
 import { rulesMax } from '../../model/access.ts'
 import { leaseKeysMax } from '../../model/expiry.ts'
 import type { ProblemCode } from '../../model/problem.ts'
+import { startPodIssuer } from '../auth/jwt/pod.ts'
 import { secure } from '../auth/secured.ts'
 import { bearer, files, tokenOf } from '../auth/files.ts'
 import { configOf, slowSchema, slowValue, startNodeWithSchema } from '../schemas/support.ts'
@@ -168,6 +169,10 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     return await addRecipient('last')
   },
   ISSUER_NOT_FOUND: () => secured.node.delete('/issuers/corp', secured.admin),
+  async ISSUER_READ_ONLY (t) {
+    const { node, admin } = await secure(t, (await startPodIssuer(t)).config)
+    return node.delete('/issuers/kubernetes', admin)
+  },
   async ISSUER_UNAVAILABLE (t) {
     const [{ node, admin }, issuer] = [await secure(t), await startIssuer(t)]
     issuer.isDown = true

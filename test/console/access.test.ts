@@ -1,4 +1,5 @@
 import { before, test } from 'tap'
+import { startPodIssuer } from '../auth/jwt/pod.ts'
 import { matches } from '../support/matches.ts'
 import { startNodeProcess } from '../support/node-process.ts'
 import { without } from '../support/requirements.ts'
@@ -151,4 +152,13 @@ test('access', { skip: without('chromium') }, async (t) => {
     await page.getByRole('link', { name: 'Audit log' }).click()
     await page.getByRole('row', { name: 'token-create auditor' }).waitFor()
   })
+})
+
+test('lists the issuer of pods with its setting and its last failure', { skip: without('chromium') }, async (t) => {
+  const pods = await startPodIssuer(t)
+  pods.apiServer.isDown = true
+  const { url } = await startNodeProcess(t, pods.variables)
+  const page = await openPage(t, url, 'access/rules')
+  await t.resolves(page.getByRole('row', { name: /^kubernetes .*returned status 503.*CHANGEWELL_AUTH_SERVICE_ACCOUNTS/ }).waitFor())
+  await checkAccessibility(t, page, 'issuers')
 })

@@ -15,9 +15,11 @@ import { containing, matches } from '../support/matches.ts'
 import { keysPath } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { startPodIssuer } from '../auth/jwt/pod.ts'
 import { blocksOf } from './code.ts'
 
-const { node, whoami, setIssuer, setRule } = await startJwtNode(t)
+const ownPods = await startPodIssuer(t)
+const { node, whoami, setIssuer, setRule } = await startJwtNode(t, ownPods.config)
 const [corp, github, gitlab, pods] = await Promise.all([startIssuer(t), startIssuer(t), startIssuer(t), startIssuer(t)])
 const directory = tempDir(t)
 const settings = { CHANGEWELL_URL: node.url, CHANGEWELL_TOKEN: tokenOf('root') }
@@ -44,7 +46,8 @@ test('the commands of the page give rights to people, CI jobs and pods', async (
     [github.sign({ sub: 'repo:acme@17/shop@42:ref:refs/heads/main' }), { write: ['acme/staging'] }],
     [github.sign({ sub: 'repo:acme@17/shop@42:pull_request' }), { code: 'FORBIDDEN' }],
     [gitlab.sign({ project_id: '42' }), { read: ['acme'] }],
-    [pods.sign({ sub: 'system:serviceaccount:shop:checkout', 'kubernetes.io': { namespace: 'shop' } }), { read: ['acme/common', 'acme/shop'] }],
+    [ownPods.sign(), { identity: 'kubernetes:system:serviceaccount:shop:web', read: ['acme/common', 'acme/web'] }],
+    [pods.sign({ aud: 'changewell-prod', sub: 'system:serviceaccount:shop:checkout', 'kubernetes.io': { namespace: 'shop' } }), { read: ['acme/common', 'acme/shop'] }],
   ]
   for (const [token, wanted] of callers) matches(t, (await whoami(await token)).body, wanted)
 })
@@ -89,7 +92,8 @@ test('issuers reads keys as PEM, explains an issuer that is down, and deletes an
   gitlab.isDown = true
   matches(t, await issuers('set', 'down', gitlab.url, '--audience', 'a'), { code: 0, stderr: /is saved, but the node cannot load its keys: .* 503/ })
   matches(t, await issuers('delete', 'pem'), { code: 0, stdout: 'deleted the issuer pem\n' })
-  matches(t, await issuers(), { stdout: /^corp\t.*\ndown\t.*\t0 \(.* 503\)\ngithub\t.*\ngitlab-ci\t.*\nprod\t.*\n$/ })
+  matches(t, await issuers(),
+    { stdout: /^corp\t.*\ndown\t.*\t0 \(.* 503\)\ngithub\t.*\ngitlab-ci\t.*\nkubernetes\t.*\nprod\t.*\n$/ })
 })
 
 test('watch continues through the expiry of the token in its file, and ends with a fixed token', async (t) => {

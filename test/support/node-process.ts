@@ -59,7 +59,8 @@ export function spawnNode (
         lines.push(line)
         if (lines.length > linesMax) lines.shift()
         const url = /https?:\/\/[0-9a-z.:[\]]+:[0-9]+/.exec(line)?.[0]
-        if (url !== undefined) resolve(url)
+        // A warning about an issuer can come first, and has the URL of that issuer.
+        if (url !== undefined && !line.includes('"issuer":')) resolve(url)
       })
     }
     void ended.then(({ code, signal }) => {

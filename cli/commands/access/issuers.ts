@@ -5,6 +5,7 @@ import type { Issuer, IssuerList } from '../../../presentation/responses.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { callOnce, openCall, type Call } from '../../api/call.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { decodePem } from '../../../formats/config/parse/decode-pem.ts'
@@ -106,8 +107,11 @@ async function refresh (call: Call, name: string, json: true | undefined): Promi
 }
 
 function print (list: Issuer[]): void {
-  printRows(['NAME', 'URL', 'AUDIENCE', 'SIGN-IN', 'KEYS'], list.map(({ name, url, audience, clientId, status: { keys, failure } }) => (
-    [name, url, audience, clientId === undefined ? 'no' : 'yes', `${keys}${failure === null ? '' : ` (${failure})`}`])))
+  const rows = list.map(({ name, url, audience, clientId, status: { keys, failure } }) => (
+    [name, url, audience, clientId === undefined ? 'no' : 'yes', `${keys}${failure === null ? '' : ` (${failure})`}`]))
+  const notes = list.map(({ setting }) => (
+    setting === undefined ? '' : `  read-only: it comes from the setting ${escapeLine(setting)} of the node\n`))
+  printRows(['NAME', 'URL', 'AUDIENCE', 'SIGN-IN', 'KEYS'], rows, notes)
 }
 
 function parseDays (days: string): number {

@@ -6,8 +6,9 @@ import { issuersMax } from '../../../model/access.ts'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { Delegation } from '../../auth/callers/delegation.ts'
-import { audiencesOf, type Issuer } from '../../auth/jwt/issuer.ts'
+import { overlap, type Issuer } from '../../auth/jwt/issuer.ts'
 import { keysMax } from '../../auth/jwt/key-cache.ts'
+import { podIssuerSetting } from '../../auth/jwt/pod-issuer.ts'
 import { checkSettings, type IssuerSettings } from '../../auth/jwt/settings.ts'
 import { rejectConditions } from '../../http/checks.ts'
 import { consistencyQuery, missing, problems } from '../../http/route-schemas.ts'
@@ -71,6 +72,7 @@ const exampleIssuer = {
 const issuer = Type.Object({
   name: Type.String({ description: namePurpose }),
   ...shown,
+  setting: Type.Optional(Type.String({ description: 'The setting of this node that defines the issuer. The API cannot change such an issuer.' })),
   hasKeysToken: Type.Boolean({ description: 'True if `keysToken` is set. No response contains it.' }),
   hasClientSecret: Type.Boolean({ description: 'True if `clientSecret` is set. No response contains it.' }),
   status: Type.Object({
@@ -95,11 +97,13 @@ export function issuerRoutes (instance: FastifyInstance): void {
     return found
   }
 
+  function assertChangeable (name: string): void {
+    if (jwt.issuers.get(name)?.isStored === false) throw new Problem('ISSUER_READ_ONLY', { issuer: name, setting: podIssuerSetting })
+  }
+
   /** The issuer and the audience of a token must select one record. */
   function assertUnique (name: string, wanted: IssuerSettings): void {
-    const twin = [...jwt.issuers.values()].find((other) => other.name !== name &&
-      other.settings.url === wanted.url &&
-      audiencesOf(other.settings).some((audience) => audiencesOf(wanted).includes(audience)))
+    const twin = [...jwt.issuers.values()].find((other) => other.name !== name && overlap(other.settings, wanted))
     if (twin !== undefined) throw new Problem('INVALID_FIELD', { field: '/audience', reason: `is already used by the issuer "${twin.name}", which has the same url` })
   }
 
@@ -126,7 +130,7 @@ export function issuerRoutes (instance: FastifyInstance): void {
       summary: 'Set an issuer',
       description: 'Adds an issuer, or replaces all its settings. Rules give rights to its callers. A change of a URL, an audience or a claim ends ' +
         'their open streams. Returns 403 unless the caller has the rights of all these rules. ' +
-        `Returns 409 if authentication is off, or if the cluster has ${issuersMax} issuers.`,
+        `Returns 409 if authentication is off, if a setting defines the issuer, or if the cluster has ${issuersMax} issuers.`,
       tags,
       params: issuerParams,
       body: settings,
@@ -147,6 +151,7 @@ export function issuerRoutes (instance: FastifyInstance): void {
       ...userinfo && { userinfo },
     }
     await app.changeAccess(request, () => {
+      assertChangeable(name)
       // Another key would end the tokens of all people who have signed in.
       const userinfoKey = userinfo ? jwt.issuers.get(name)?.settings.userinfoKey : undefined
       const wanted = { ...given, ...userinfoKey === undefined ? newKey : { userinfoKey } }
@@ -187,24 +192,29 @@ export function issuerRoutes (instance: FastifyInstance): void {
     schema: {
       operationId: 'deleteIssuer',
       summary: 'Delete an issuer',
-      description: 'All nodes reject its JWTs and end their open streams. Its rules remain. Returns 404 if the issuer does not exist, and 409 if authentication is off.',
+      description: 'All nodes reject its JWTs and end their open streams. Its rules remain. Returns 404 if the issuer does not exist, and 409 if authentication is off or a setting defines the issuer.',
       tags,
       params: issuerParams,
       response: { 204: Type.Null({ description: 'Deleted.' }), ...problems },
     },
   }, async (request, reply) => {
     rejectConditions(request)
-    await app.changeAccess(request, () => ({ action: 'issuer-delete', name: find(request.params.name).name }))
+    await app.changeAccess(request, () => {
+      const { name } = find(request.params.name)
+      assertChangeable(name)
+      return { action: 'issuer-delete', name }
+    })
     return reply.code(204).send(null)
   })
 }
 
-function render ({ name, settings, keyCache }: Issuer): Static<typeof issuer> {
+function render ({ name, settings, keyCache, isStored }: Issuer): Static<typeof issuer> {
   const { keysToken, clientSecret, userinfoKey, ...open } = settings
   return {
     name,
     ...open,
     ...userinfoKey !== undefined && { userinfo: true },
+    ...!isStored && { setting: podIssuerSetting },
     hasKeysToken: keysToken !== undefined,
     hasClientSecret: clientSecret !== undefined,
     status: { keys: keyCache.keys.size, loadedAt: keyCache.loadedAt?.toISOString() ?? null, failure: keyCache.failure },

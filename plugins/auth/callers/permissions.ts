@@ -29,6 +29,7 @@ export class Permissions {
   /** By the hash of a secret. */
   readonly #tokens = new Map<string, Standing>()
   #credentials = new WeakMap<Credential, Standing>()
+  #podIssuer: string | null = null
   readonly trust: Trust
 
   constructor (files: AuthFiles, records: () => AccessRecords, trust: Trust) {
@@ -46,6 +47,12 @@ export class Permissions {
     this.#local.clear()
     this.#tokens.clear()
     this.#credentials = new WeakMap()
+  }
+
+  /** Names the issuer that this node accepts although the records do not contain it. */
+  setPodIssuer (name: string | null): void {
+    this.#podIssuer = name
+    this.forget()
   }
 
   /** Returns null if the credentials were revoked. */
@@ -107,7 +114,10 @@ export class Permissions {
   }
 
   ofSponsor ({ source, name, subjects }: Sponsor): Rights {
-    if (source === 'issuer') return this.records.issuers.has(name) ? new Rights(this.#ofSubjects(subjects)) : none
+    if (source === 'issuer') {
+      const exists = this.records.issuers.has(name) || name === this.#podIssuer
+      return exists ? new Rights(this.#ofSubjects(subjects)) : none
+    }
     return source === 'certificate' || this.#files.hasCredentials(name) ? this.ofLocal(name).rights : none
   }
 

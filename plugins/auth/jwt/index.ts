@@ -4,6 +4,7 @@ import type { IssuerRecord } from '../../../model/access.ts'
 import { Problem } from '../../../model/problem.ts'
 import { FailureLimiter } from '../credentials/failure-limiter.ts'
 import { InvalidToken } from './claims.ts'
+import { podIssuerName, type PodIssuer } from './pod-issuer.ts'
 import type { IssuerSettings } from './settings.ts'
 import { ExpiredToken, isJwt, JwtVerifier } from './verifier.ts'
 import { labeledGauge } from '../../metrics/collectors.ts'
@@ -14,30 +15,37 @@ declare module 'fastify' {
   }
 }
 
+export interface JwtOptions {
+  /** Null unless the node accepts the tokens of pods. */
+  podIssuer: PodIssuer | null
+}
+
 const refreshIntervalMs = 60_000
 
 /** Log records about rejected tokens, in a burst and per minute. */
 const rejectionLogsMax = 30
 
-/** Accepts the JWTs of the issuers in the database (docs/decisions/0110). */
-async function jwt (app: FastifyInstance): Promise<void> {
+/** Accepts the JWTs of the issuers in the database (docs/decisions/0110), and those of pods. */
+async function jwt (app: FastifyInstance, { podIssuer }: JwtOptions): Promise<void> {
   const { access, database, log } = app
   const { permissions } = access
   const verifier = new JwtVerifier({
     log,
+    podIssuer,
     now: () => permissions.trust.now,
     isInFiles: (identity) => permissions.isInFiles(identity),
     onRevoked: access.recheckReaders,
   })
   const logLimiter = new FailureLimiter(rejectionLogsMax)
   let suppressed = 0
-  let known: IssuerRecord[] = []
+  let known: IssuerRecord[] | null = null
 
   function readIssuers (): void {
     const records = [...database.access.issuers.values()]
-    if (records.length === known.length && records.every((record, at) => record === known[at])) return
+    if (records.length === known?.length && known.every((record, at) => record === records[at])) return
     known = records
     verifier.setIssuers(records.map(({ name, settings }) => [name, settings as unknown as IssuerSettings]))
+    permissions.setPodIssuer(verifier.issuers.get(podIssuerName)?.isStored === false ? podIssuerName : null)
     access.recheckReaders()
   }
 

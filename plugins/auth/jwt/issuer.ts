@@ -5,6 +5,7 @@ import { Problem } from '../../../model/problem.ts'
 import { InvalidToken } from './claims.ts'
 import { Endpoints } from './endpoints.ts'
 import { KeyCache } from './key-cache.ts'
+import type { PodIssuer } from './pod-issuer.ts'
 import type { IssuerSettings } from './settings.ts'
 
 /** The type or curve of the key for each algorithm. Anyone who knows a public key could sign with `HS256`. */
@@ -28,16 +29,19 @@ export interface IssuerContext {
 export class Issuer {
   readonly name: string
   readonly keyCache: KeyCache
+  /** False for the issuer of pods, which comes from a setting of this node. */
+  readonly isStored: boolean
   readonly #context: IssuerContext
   #settings: IssuerSettings
 
-  constructor (name: string, settings: IssuerSettings, context: IssuerContext) {
+  constructor (name: string, settings: IssuerSettings, context: IssuerContext, podIssuer?: PodIssuer) {
     this.name = name
+    this.isStored = podIssuer === undefined
     this.#settings = settings
     this.#context = context
     let lastFailure: string | null = null
     this.keyCache = new KeyCache({
-      load: async () => this.#settings.keys ?? this.endpoints.keys(),
+      load: async () => podIssuer?.keys(context.closed) ?? this.#settings.keys ?? this.endpoints.keys(),
       onLoaded ({ failure, hasLostKeys }) {
         if (context.closed.aborted) return
         if (failure === null && lastFailure !== null) context.log.info({ issuer: name }, 'issuer keys loaded')
@@ -116,6 +120,11 @@ function fits (key: JsonWebKey, alg: string): boolean {
 /** The audience of an ID token from a sign-in is the client id. */
 export function audiencesOf ({ audience, clientId }: IssuerSettings): string[] {
   return clientId === undefined ? [audience] : [audience, clientId]
+}
+
+/** Returns true if the issuer and the audience of a token could select both settings. */
+export function overlap (a: IssuerSettings, b: IssuerSettings): boolean {
+  return a.url === b.url && audiencesOf(a).some((audience) => audiencesOf(b).includes(audience))
 }
 
 /** Returns a part of an unverified token as a short text for a message. */

@@ -2,9 +2,10 @@ import { setMaxListeners } from 'node:events'
 import type { JWSHeaderParameters, JWTPayload } from 'jose'
 import type { Credential } from '../credentials/principal.ts'
 import { bearerOf, InvalidToken } from './claims.ts'
-import { audiencesOf, Issuer, shown, type IssuerContext } from './issuer.ts'
+import { audiencesOf, Issuer, overlap, shown, type IssuerContext } from './issuer.ts'
 import { jobCommitOf } from './job-commit.ts'
 import { personOf } from './person.ts'
+import { podIssuerName, podIssuerSetting, type PodIssuer } from './pod-issuer.ts'
 import type { IssuerSettings } from './settings.ts'
 import { appendedClaims, withoutAppendedClaims } from './userinfo.ts'
 
@@ -27,6 +28,7 @@ export interface VerifierOptions extends Omit<IssuerContext, 'closed'> {
   now: () => number
   /** Returns true if the files of this node contain an identity. */
   isInFiles: (identity: string) => boolean
+  podIssuer: PodIssuer | null
 }
 
 /** The token is no longer valid, but a new one from the same source may be. */
@@ -72,12 +74,31 @@ export class JwtVerifier {
     return this.#issuers
   }
 
-  /** Replaces all issuers. An issuer whose tokens keep their meaning keeps its keys. */
-  setIssuers (all: Iterable<readonly [string, IssuerSettings]>): void {
-    this.#issuers = new Map([...all].sort(([a], [b]) => a < b ? -1 : 1).map(([name, settings]) => {
+  /** Replaces the stored issuers. An issuer whose tokens keep their meaning keeps its keys. */
+  setIssuers (all: ReadonlyArray<readonly [string, IssuerSettings]>): void {
+    const stored = all.map(([name, settings]) => {
       const old = this.#issuers.get(name)
-      return [name, old?.update(settings) === true ? old : new Issuer(name, settings, this.#context)]
-    }))
+      return old?.isStored === true && old.update(settings) ? old : new Issuer(name, settings, this.#context)
+    })
+    const issuers = [...stored, ...this.#podIssuerBeside(stored)].sort((a, b) => a.name < b.name ? -1 : 1)
+    this.#issuers = new Map(issuers.map((issuer) => [issuer.name, issuer]))
+  }
+
+  /** A stored issuer has precedence, so that the setting changes the identity and the rights of no caller. */
+  #podIssuerBeside (stored: Issuer[]): Issuer[] {
+    const { podIssuer, log } = this.#options
+    if (podIssuer === null) return []
+    const rival = stored.find(({ name, settings }) => name === podIssuerName || overlap(settings, podIssuer.settings))
+    if (rival !== undefined) {
+      log.warn({ issuer: rival.name }, `${podIssuerSetting} ignored, a stored issuer has the same name or tokens`)
+      return []
+    }
+    const old = this.#issuers.get(podIssuerName)
+    if (old?.isStored === false) return [old]
+    const issuer = new Issuer(podIssuerName, podIssuer.settings, this.#context, podIssuer)
+    // No command sets this issuer and reports a failure, so the log reports it before the first pod logs in.
+    void issuer.keyCache.refresh()
+    return [issuer]
   }
 
   /** Loads keys that are missing or old. Call this regularly, so that the node has the keys before an outage. */
@@ -137,9 +158,12 @@ export class JwtVerifier {
     const issuers = [...this.#issuers.values()].filter(({ settings }) => settings.url === iss)
     if (issuers.length === 0) throw new InvalidToken(`its issuer ${shown(iss)} is unknown`)
     const audiences = [aud].flat()
-    const issuer = issuers.find(({ settings }) => audiencesOf(settings).some((each) => audiences.includes(each)))
-    if (issuer === undefined) throw new InvalidToken(`its audience ${shown(aud)} is wrong for the issuer "${issuers[0]!.name}"`)
-    return issuer
+    const matching = issuers.filter(({ settings }) => audiencesOf(settings).some((each) => audiences.includes(each)))
+    const issuer = matching.find(({ isStored }) => isStored) ?? matching[0]
+    if (issuer !== undefined) return issuer
+    const { name, isStored, settings: { audience } } = issuers[0]!
+    const fix = isStored ? '' : `. Mount a projected serviceAccountToken with the audience "${audience}"`
+    throw new InvalidToken(`its audience ${shown(aud)} is wrong for the issuer "${name}"${fix}`)
   }
 
   #remember (token: string, verified: Credential): void {
