@@ -8,17 +8,9 @@ import { waitFor } from './suite/wait-for.ts'
 
 const outageMs = 20_000
 
-// The pods of these nodes have loopback addresses.
+// The pods of these nodes have loopback addresses. test/kubelet covers restarts and lost volumes with real pods.
 test('nodes with a real kube-apiserver', { skip: withoutKubeApiserver }, async (t) => {
   const server = await KubeApiserver.open(t)
-
-  await t.test('creates one cluster from three new nodes', async (t) => {
-    const cluster = await ThreeNodes.make(t, server)
-    await cluster.start()
-    await cluster.assertOneCluster()
-    t.equal((await cluster.pods[0].view()).members.length, 3)
-    await cluster.stop()
-  })
 
   await t.test('reports missing permissions in /readyz and joins when they are added', async (t) => {
     const cluster = await ThreeNodes.make(t, server)
@@ -30,32 +22,6 @@ test('nodes with a real kube-apiserver', { skip: withoutKubeApiserver }, async (
     await namespace.forbid('nothing', '')
     await waitFor(() => pod.isReady())
     await pod.stop()
-  })
-
-  await t.test('a recreated pod is the same member only if it keeps its volume', async (t) => {
-    const cluster = await ThreeNodes.make(t, server)
-    const [first, second, third] = cluster.pods
-    await cluster.start()
-    const clusterId = await cluster.assertOneCluster()
-    const { id } = await second.view()
-    const before = second.peerAddress
-    await second.delete()
-    await second.start(cluster.nextAddress())
-    t.not(second.peerAddress, before)
-    t.equal(await cluster.assertOneCluster(), clusterId)
-    t.equal((await second.view()).id, id)
-    t.equal((await first.view()).members.length, 3)
-
-    const oldId = (await third.view()).id
-    await third.delete()
-    third.loseVolume()
-    await third.start(cluster.nextAddress())
-    t.equal(await cluster.assertOneCluster(), clusterId)
-    t.not((await third.view()).id, oldId)
-    t.equal((await first.view()).members.length, 4, 'the old node is still a member')
-    t.equal((await first.call('DELETE', `/cluster/members/${oldId}`)).status, 204)
-    t.equal(await cluster.assertOneCluster(), clusterId)
-    t.equal((await first.view()).members.length, 3)
   })
 
   await t.test('removes members without a pod if CHANGEWELL_REMOVE_GONE_SECONDS is set', async (t) => {
@@ -76,18 +42,6 @@ test('nodes with a real kube-apiserver', { skip: withoutKubeApiserver }, async (
     const isRemoval = (line: string): boolean => line.includes('removed member, its pod no longer exists')
     t.ok([first, second].some(({ lines }) => lines.some(isRemoval)))
     await first.write('after the scale-down')
-  })
-
-  await t.test('restores the cluster after all pods get new addresses', async (t) => {
-    const cluster = await ThreeNodes.make(t, server)
-    await cluster.start()
-    const clusterId = await cluster.assertOneCluster()
-    const ids = async () => (await cluster.pods[0].view()).members.map(({ id }) => id).sort()
-    const before = await ids()
-    await Promise.all(cluster.pods.map((pod) => pod.delete()))
-    await cluster.start([2, 1, 0])
-    t.equal(await cluster.assertOneCluster(), clusterId)
-    t.strictSame(await ids(), before)
   })
 
   await t.test('creates no second cluster when the creator lost its volume', async (t) => {
