@@ -97,7 +97,7 @@ function findTests () {
   if (missing !== undefined) fail(`test/runner/suites.js names ${missing}, which does not exist. Remove or correct the name.`)
   const found = ['clients', 'test'].flatMap((folder) => readdirSync(join(project, folder), { recursive: true })
     .map((name) => join(folder, name)))
-    // Files with other names, such as `test/deploy/image.ts`, run only if the command names them.
+    // Files with other names, such as `test/app/git-install.ts`, run only if the command names them.
     .filter((name) => name.endsWith(paths.includes(name) ? '.ts' : '.test.ts') && !name.includes('node_modules'))
   const empty = paths.find((path) => !found.some((file) => isIn(file, path)))
   if (empty !== undefined) fail(`There are no tests in ${empty}. The names of test files end with .test.ts.`)

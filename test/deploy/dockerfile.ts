@@ -32,11 +32,3 @@ export function textOf (stage: readonly Instruction[], keyword: string): string 
 export function imageEnvironment (stage: readonly Instruction[]): Record<string, string> {
   return Object.fromEntries(textOf(stage, 'ENV').split(' ').map((pair) => pair.split('=') as [string, string]))
 }
-
-/** Returns the files in the build context. The ignore file excludes all other files. */
-export function buildContext (): string[] {
-  const lines = readFileSync(join(project, 'deploy/docker/Dockerfile.dockerignore'), 'utf8').split('\n').filter((line) => /^[^#]/.test(line))
-  const [all, ...exceptions] = lines
-  if (all !== '*' || exceptions.some((line) => !/^![\w./-]+$/.test(line))) throw new Error('unsupported pattern in Dockerfile.dockerignore')
-  return exceptions.map((line) => line.slice(1))
-}

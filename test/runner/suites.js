@@ -1,7 +1,8 @@
 /*
  * Assigns each test file to a suite. A file is quick unless this module names it or its folder, or it is a property
  * test. Name a file if it needs more than Node.js and this repository. Also name it if it takes more than about 5
- * seconds of CPU time, unless no other quick test covers its feature.
+ * seconds of CPU time, unless no other quick test covers its feature. The scenarios in `test/kubelet` have their own
+ * harness, so their names do not end with `.test.ts`.
  */
 
 export const suites = ['quick', 'slow', 'ecosystem']
@@ -168,7 +169,7 @@ export const namedFiles = Object.values(files).flat()
 
 /** @param file a test file, relative to the project */
 export function suiteOf (file) {
-  // Files with other names, such as `test/deploy/image.ts`, run only on request, and need other programs.
+  // Files with other names, such as `test/app/git-install.ts`, run only on request, and need other programs.
   if (!file.endsWith('.test.ts')) return 'ecosystem'
   return suites.find((suite) => files[suite].includes(file)) ??
     suites.find((suite) => folders[suite]?.some((folder) => file.startsWith(`${folder}/`))) ??
