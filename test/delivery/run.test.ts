@@ -16,8 +16,8 @@ test('sets the effective values as variables, and passes on arguments and the ex
   const { code, stdout } = await site.run(['run', config, '--', process.execPath, '-e', script, '--', '--url'], { OWN: 'kept', PORT: '1' })
   t.strictSame([code, JSON.parse(stdout)], [7, ['80', '$(date) "a"\nb', '{"size":2}', 'kept', '--url']])
   const service = { CHANGEWELL_SERVICE_HOST: '127.0.0.1', CHANGEWELL_SERVICE_PORT: '9000', CHANGEWELL_PORT: 'tcp://127.0.0.1:9000' }
-  matches(t, await site.run(['run', config, '--once', '--', 'printenv', ...Object.keys(service)], service),
-    { code: 0, stdout: `${Object.values(service).join('\n')}\n` })
+  const printed = await site.run(['run', config, '--once', '--', process.execPath, '-p', 'JSON.stringify(process.env)'], service)
+  matches(t, JSON.parse(printed.stdout), service)
   matches(t, await site.run(['run', config, '--', 'no-such-program']), { code: 127, stderr: containing('cannot start no-such-program') })
 
   await site.write({ LD_PRELOAD: '', NODE_OPTIONS: '', PATH: '/bin:/usr/bin', 'a=b': '', NUL: '\0', BIG: 'x'.repeat(131_072) })

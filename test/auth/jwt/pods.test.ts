@@ -122,7 +122,8 @@ test('explains a missing or unusable service account', async (t) => {
   writeFileSync(join(directory, 'ca.crt'), '\n')
   await t.rejects(PodIssuer.open(apiServer.url, directory), /ca\.crt is empty/)
   rmSync(join(directory, 'token'))
-  await t.rejects(PodIssuer.open(apiServer.url, directory), /token cannot be read \(ENOENT\).*automountServiceAccountToken/)
+  await t.rejects(PodIssuer.open(apiServer.url, directory),
+    /token cannot be read \(ENOENT\).*automountServiceAccountToken/)
   const variables = { KUBERNETES_SERVICE_HOST: '::1', KUBERNETES_SERVICE_PORT: '6443' }
   t.equal(kubernetesApiServer(variables), 'https://[::1]:6443')
 })
