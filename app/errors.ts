@@ -769,7 +769,7 @@ export const errors: ErrorTable = {
     status: 409,
     title: 'Voter needed for a majority',
     detail: ({ id, unreachable }) => `Without the vote of node ${id}, the cluster would have no majority. Start the unreachable voters, or ` +
-      `remove them first: changewell member remove ${unreachable.join(' ')}`,
+      `first run \`changewell member remove ${unreachable.join(' ')}\`.`,
     example: { id: '7f3b2c4d5e6f7081', unreachable: ['c7c05f35f08cfb68'] },
   },
   NO_LEADER: {

@@ -31,10 +31,14 @@ async function startBalancer (t: Test, nodes: ClusterNode[]): Promise<string> {
 async function keepWriting (url: string, signal: AbortSignal): Promise<string[]> {
   const agent = new Agent({ keepAlive: true })
   const results = new Set<string>()
+  async function write (): Promise<string> {
+    const options = { method: 'PUT', agent, headers: { 'content-type': 'application/json' } }
+    const [response] = await once(request(`${url}/tenants/t/collections/c/keys/k`, options).end('{"data":1}'), 'response')
+    await text(response)
+    return String(response.statusCode)
+  }
   while (!signal.aborted) {
-    const sent = request(`${url}/tenants/t/collections/c/keys/k`, { method: 'PUT', agent, headers: { 'content-type': 'application/json' } })
-    results.add(await once(sent.end('{"data":1}'), 'response').then(
-      async ([response]) => await text(response).then(() => String(response.statusCode)), (error: Error) => error.message))
+    results.add(await write().catch((error: Error) => error.message))
     await sleep(40)
   }
   agent.destroy()
