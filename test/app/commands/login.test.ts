@@ -139,7 +139,7 @@ test('--profile replaces the environment variables', async (t) => {
 })
 
 test('sends stored credentials only to the URLs for which they were stored', async (t) => {
-  const other = await recordCredentials(t)
+  const other = await recordCredentials(t, () => ({ id: 'b' }))
   const member = (id: string, apiAddress: string) => ({ id, role: 'voter', state: 'voter', apiAddress })
   const own = await recordCredentials(t, () => ({ id: 'a', leader: 'a', members: [member('a', own.host), member('b', other.host)] }))
   const { settings } = profilesIn(t)
