@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { FastifyReply } from 'fastify'
 import type { Change, StoredChange } from '../../storage/rows/change.ts'
 import { Problem } from '../../model/problem.ts'
@@ -24,6 +25,8 @@ export interface FeedOptions {
 /** Writing to this many streams takes about as long as a slice of other work. */
 const streamsPerTurn = 256
 
+const shuttingDown = 'the node is shutting down'
+
 /** Delivers new changes to the open streams and long polls. */
 export class Feed {
   readonly tail: Tail
@@ -39,7 +42,11 @@ export class Feed {
   /** Published changes whose delivery has not started yet. */
   #undelivered: Change[] = []
   #isPumping = false
-  #refusesStreams = false
+  /** The reason why the node accepts no more streams, or null. */
+  #refusal: string | null = null
+  /** The addresses of the members, or undefined until one has an address. */
+  #members: readonly string[] | undefined
+  readonly #currentMembers = (): readonly string[] | undefined => this.#members
   #closed = false
 
   constructor (options: FeedOptions) {
@@ -132,7 +139,7 @@ export class Feed {
     while (this.tail.lastRevision < revision && !reply.raw.destroyed) {
       const left = deadline - performance.now()
       if (left <= 0) return false
-      if (this.#closed) throw new Problem('DRAINING', { reason: 'the node is shutting down' })
+      if (this.#closed) throw new Problem('DRAINING', { reason: shuttingDown })
       await this.waiters.wait(() => true, this.tail.lastRevision, left / 1000, reply)
     }
     return true
@@ -149,7 +156,7 @@ export class Feed {
     const limit = this.#options.streamsMax
     if (!this.#streamPlaces.hasRoom(owner)) throw new Problem('TOO_MANY_READERS', { setting: 'CHANGEWELL_STREAMS_MAX', limit })
     // Behind a load balancer, the next attempt can reach another node.
-    if (this.#refusesStreams) throw new Problem('DRAINING', { reason: 'the node is shutting down', retryAfterSeconds: 1 })
+    if (this.#refusal !== null) throw new Problem('DRAINING', { reason: this.#refusal, retryAfterSeconds: 1 })
   }
 
   /**
@@ -158,13 +165,14 @@ export class Feed {
    */
   openStream (
     owner: string,
-    options: Omit<StreamOptions, 'owner' | 'tail' | 'bufferBytesMax' | 'stallSeconds' | 'renderProblem' | 'onEnd'>,
+    options: Omit<StreamOptions, 'owner' | 'tail' | 'members' | 'bufferBytesMax' | 'stallSeconds' | 'renderProblem' | 'onEnd'>,
     onEnd?: (reason: EndReason) => void
   ): void {
     const { isFinite } = options
     const stream = new FeedStream({
       owner,
       tail: this.tail,
+      members: this.#currentMembers,
       bufferBytesMax: this.#options.streamBufferBytesMax,
       stallSeconds: this.#options.streamStallSeconds,
       renderProblem: this.#options.renderProblem,
@@ -186,16 +194,29 @@ export class Feed {
     else stream.pump()
   }
 
+  /** Sends new addresses at once, because this node may be the last one that a reader knows, and can fail. */
+  setMembers (addresses: readonly string[]): void {
+    if (isDeepStrictEqual(addresses, this.#members ?? [])) return
+    this.#members = addresses
+    void this.#inTurns((stream) => { if (stream.canMove) stream.pump() })
+  }
+
+  /** Ends all streams, and refuses new ones. */
+  endStreams (reason: string): void {
+    this.#refusal = reason
+    for (const stream of this.#streams) stream.shutDown()
+  }
+
   /** Call this method when the node starts to stop. */
   refuseStreams (): void {
-    this.#refusesStreams = true
+    this.#refusal = shuttingDown
   }
 
   /** Ends all streams and long polls. */
   close (): void {
-    this.#closed = this.#refusesStreams = true
+    this.#closed = true
     clearInterval(this.#heartbeatTimer)
     this.waiters.close()
-    for (const stream of this.#streams) stream.shutDown()
+    this.endStreams(shuttingDown)
   }
 }

@@ -1,6 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { Feed } from './feed.ts'
+import { followMembers } from './members.ts'
 import { feedMetrics } from './metrics.ts'
 import type { Framing } from './tail.ts'
 
@@ -27,6 +28,7 @@ async function changeFeed (app: FastifyInstance): Promise<void> {
   database.onChanges((published) => feed.publish(published))
   database.onRestore(() => feed.restart(database.revision))
   app.access.onChange(() => feed.recheckAccess())
+  followMembers(app, feed)
   app.decorate('feed', feed)
   feedMetrics(app.metrics.registry, feed)
   app.addHook('preClose', async () => feed.close())

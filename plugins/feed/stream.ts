@@ -6,7 +6,7 @@ import { onStalled } from '../http/stalled-clients/index.ts'
 import { buildChunk, chunkBytes, type Chunk, type Reader, type ChunkCache } from './chunks.ts'
 import { endAtAccessChange } from './page.ts'
 import { JointSlices } from './joint-slices.ts'
-import { encodeChanges, encodeProgress, type Framing } from './tail.ts'
+import { encodeChanges, encodeProgress, type Advice, type Framing } from './tail.ts'
 
 /** The lines that give a picked process its trial. They must precede each progress message that completes a state. */
 export interface StreamTrial {
@@ -27,6 +27,8 @@ export interface StreamOptions extends Reader {
   isFinite: boolean
   /** True if the reader moves to another node on request. */
   canMove: boolean
+  /** Returns the addresses of the members. The list is the same object until they change. */
+  members: () => readonly string[] | undefined
   bufferBytesMax: number
   stallSeconds: number
   /** Counts bytes that only this stream keeps for a slow client. Returns the function that releases them. */
@@ -74,6 +76,7 @@ export class FeedStream {
   #ended = false
   /** The request to move, until a progress message with `atEnd` has carried it. */
   #move: string | undefined
+  #sentMembers: readonly string[] | undefined
   /** Releases the bytes of a very large page. */
   #release: (() => void) | null = null
 
@@ -139,7 +142,7 @@ export class FeedStream {
     if (!this.#isReady()) return
     const problem = this.#aheadProblem() ?? source.deletedProblem()
     if (problem !== null) this.end('problem', problem)
-    else if (!this.#isEndReported || this.#move !== undefined) this.#sendProgress()
+    else if (!this.#isEndReported || this.#hasAdvice()) this.#sendProgress()
     if (this.#isReady() && trial?.isDue() === true) void this.#sendTrial(trial)
   }
 
@@ -193,9 +196,20 @@ export class FeedStream {
   #sendProgress (): void {
     const { framing, tail, trial } = this.#options
     const atEnd = this.#cursor === tail.lastRevision && trial?.isDue() !== true
-    const move = atEnd ? this.#move : undefined
-    if (atEnd) this.#move = undefined
-    this.#write(encodeProgress(framing, this.#cursor, atEnd, move), atEnd)
+    const advice = atEnd && this.#hasAdvice() ? this.#takeAdvice() : undefined
+    this.#write(encodeProgress(framing, this.#cursor, atEnd, advice), atEnd)
+  }
+
+  #hasAdvice (): boolean {
+    return this.#move !== undefined || (this.canMove && this.#options.members() !== this.#sentMembers)
+  }
+
+  #takeAdvice (): Advice {
+    const members = this.#options.members()
+    const advice = { move: this.#move, members: members === this.#sentMembers ? undefined : members }
+    this.#move = undefined
+    this.#sentMembers = members
+    return advice
   }
 
   #isReady (): boolean {

@@ -37,14 +37,22 @@ export function encodeChanges (changes: readonly Change[], framing: Framing): Bu
   return escapeLineSeparators(Buffer.concat(parts))
 }
 
+/** The parts of a progress message for readers that can move. */
+export interface Advice {
+  /** Asks the reader to continue on another node. */
+  move: string | undefined
+  /** `host:port` of each member. */
+  members: readonly string[] | undefined
+}
+
 /**
  * Encodes the position of a stream. A reader has received all changes up to `lastRevision` and can resume there. If
  * `atEnd` is true, no later changes existed, so the reader has received the last atomic write completely.
- *
- * @param move asks the reader to continue on another node
  */
-export function encodeProgress (framing: Framing, lastRevision: number, atEnd: boolean, move?: string): Buffer {
-  const progress = `{"lastRevision":${lastRevision},"atEnd":${atEnd}${move === undefined ? '' : `,"move":"${move}"`}}`
+export function encodeProgress (framing: Framing, lastRevision: number, atEnd: boolean, advice?: Advice): Buffer {
+  const progress = advice === undefined
+    ? `{"lastRevision":${lastRevision},"atEnd":${atEnd}}`
+    : JSON.stringify({ lastRevision, atEnd, ...advice })
   return Buffer.from(framing === 'sse' ? `id: ${lastRevision}\nevent: progress\ndata: ${progress}\n\n` : `{"progress":${progress}}\n`)
 }
 

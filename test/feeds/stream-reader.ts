@@ -16,6 +16,7 @@ export interface Progress {
   lastRevision: number
   atEnd: boolean
   move?: string
+  members?: string[]
 }
 
 export interface StreamOptions {
