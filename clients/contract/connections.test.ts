@@ -47,7 +47,7 @@ testWriters('stays with a node that closes an idle connection just as a request 
   t.strictSame(proxies.map(({ positions }) => positions.length).sort(), [0, 3])
 })
 
-testWriters('follows the feed if the request for the members gets no response', async (t, adapter) => {
+testClients('follows the feed if the request for the members gets no response', async (t, adapter) => {
   const tenant = await Tenant.create(node)
   const proxy = await FaultProxy.open(t, node.url)
   proxy.fault = (exchange) => exchange.request.url === '/cluster' ? silence(exchange) : proxy.forward(exchange)

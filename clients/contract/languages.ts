@@ -20,7 +20,7 @@ export interface Language {
   command: (network: Network) => string[]
   /** The reason why this machine cannot run the adapter, or false if there is none. */
   missing: string | false
-  /** The library has no writes, leases or locks, and uses only its configured URLs. */
+  /** The library has no writes, leases or locks. */
   onlyReads?: true
 }
 

@@ -14,6 +14,7 @@ import (
 type address struct {
 	base          string // has no credentials and no trailing slash
 	authorization string // the credentials of the URL as a header
+	clusterID     string // the cluster that has reported a learnt address; empty for a configured URL
 }
 
 // All client libraries accept the same URLs. The package url would refuse many passwords.

@@ -33,10 +33,9 @@ const (
 
 // client sends all requests to the same node, until the follower moves on.
 type client struct {
-	options  *Options
-	token    tokenSource
-	nodes    []address
-	position atomic.Uint64
+	options *Options
+	token   tokenSource
+	nodes   nodes
 	// consumerID links the streams to the reports, so that nodes notice when the process ends.
 	consumerID string
 	// isReconnecting is true after a pause of the follower, unless the program waits for its first copy.
@@ -58,6 +57,7 @@ func newClient(options *Options) (*client, error) {
 		return nil, errorf("INVALID_OPTION", "Set both options CertFile and KeyFile, or neither.")
 	}
 	c := &client{options: options}
+	c.nodes.onlyConfigured = options.OnlyConfiguredURLs
 	if !options.Consumer.Disabled {
 		c.consumerID = secure.Text()
 	}
@@ -71,23 +71,15 @@ func newClient(options *Options) (*client, error) {
 			node.authorization = basicAuthorization(options.user)
 		}
 		// A random order spreads the replicas over the cluster.
-		c.nodes = slices.Insert(c.nodes, rand.N(len(c.nodes)+1), node)
+		c.nodes.configured = slices.Insert(c.nodes.configured, rand.N(len(c.nodes.configured)+1), node)
 	}
+	c.nodes.use(c.nodes.configured[0])
 	return c, nil
-}
-
-func (c *client) useNextNode() { c.position.Add(1) }
-
-func (c *client) currentNode() uint64 { return c.position.Load() }
-
-// otherNode returns a random position. It stands for the current node only if there is no other URL.
-func (c *client) otherNode() uint64 {
-	return c.currentNode() + 1 + rand.N(uint64(max(1, len(c.nodes)-1)))
 }
 
 // call decodes a JSON response into result.
 func (c *client) call(ctx context.Context, path string, body []byte, result any) error {
-	response, err := c.send(ctx, c.currentNode(), path, http.Header{"Accept": {"application/json"}}, body)
+	response, err := c.send(ctx, c.nodes.current(), path, http.Header{"Accept": {"application/json"}}, body)
 	if err != nil {
 		return err
 	}
@@ -100,13 +92,19 @@ func (c *client) call(ctx context.Context, path string, body []byte, result any)
 
 // send returns a successful response. A request with a body is a POST. Redirects are errors.
 func (c *client) send(
-	ctx context.Context, position uint64, path string, header http.Header, body []byte,
+	ctx context.Context, node address, path string, header http.Header, body []byte,
 ) (*http.Response, error) {
 	token, err := c.token.read()
 	if err != nil {
 		return nil, err
 	}
-	node := c.nodes[position%uint64(len(c.nodes))]
+	kept := &c.reads
+	if body != nil {
+		kept = &c.reports
+	}
+	if err := c.checkCluster(ctx, kept, node); err != nil {
+		return nil, err
+	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, node.base+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -124,7 +122,7 @@ func (c *client) send(
 	} else if node.authorization != "" {
 		request.Header.Set("Authorization", node.authorization)
 	}
-	response, err := c.exchange(request)
+	response, err := c.exchange(kept, request)
 	if err != nil {
 		return nil, errorf("UNREACHABLE", "The request to %s failed: %w%s", node.base, err, hintFor(err, request))
 	}
@@ -135,12 +133,34 @@ func (c *client) send(
 	return response, nil
 }
 
-// exchange ends a request whenever its node is silent for too long.
-func (c *client) exchange(request *http.Request) (*http.Response, error) {
-	kept := &c.reads
-	if request.Method == http.MethodPost {
-		kept = &c.reports
+// checkCluster makes sure that a learnt address leads to the cluster that has reported it.
+// The next request uses the same connection.
+func (c *client) checkCluster(ctx context.Context, kept *connection, node address) error {
+	if node.clusterID == "" {
+		return nil
 	}
+	// Every error response has the cluster id. The path does not exist, so the request needs no credentials.
+	request, err := http.NewRequestWithContext(ctx, http.MethodHead, node.base+"/cluster-id", nil)
+	if err != nil {
+		return err
+	}
+	response, err := c.exchange(kept, request)
+	if err == nil {
+		defer response.Body.Close()
+		if response.Header.Get(clusterHeader) != node.clusterID {
+			err = errors.New("the address does not belong to cluster " + node.clusterID + ", which has reported it")
+		} else if response.Close {
+			err = errors.New("the node closes its connections")
+		}
+	}
+	if err != nil {
+		return errorf("UNREACHABLE", "The request to %s failed: %w", node.base, err)
+	}
+	return nil
+}
+
+// exchange ends a request whenever its node is silent for too long.
+func (c *client) exchange(kept *connection, request *http.Request) (*http.Response, error) {
 	transport, err := kept.open(c.options, c.isReconnecting.Load())
 	if err != nil {
 		return nil, err

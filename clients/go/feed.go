@@ -22,6 +22,9 @@ type progress struct {
 	isFirst        bool   // the first state of a connection, which starts from the accepted snapshot
 	isReload       bool   // the snapshot was loaded from revision 0
 	move           string // not empty if the node asks the replica to continue on another one
+
+	members  []string // the addresses of the members, at the start of a stream and after a change
+	noLeader *Error   // the error of the node, if it has sent a first copy without having a leader
 }
 
 // feed applies a stream of changes to a snapshot.
@@ -42,6 +45,7 @@ type feedLine struct {
 		LastRevision int64
 		AtEnd        bool
 		Move         string
+		Members      []string
 	}
 	Trial *struct {
 		ID      string
@@ -81,7 +85,7 @@ func (f *feed) next() (progress, error) {
 			result.trial, result.isTrialChanged = f.trial, !f.trial.equals(f.earlierTrial)
 			result.hasWrite = result.hasWrite || result.isTrialChanged
 			f.earlierTrial = f.trial
-			result.atEnd, result.move = line.Progress.AtEnd, line.Progress.Move
+			result.atEnd, result.move, result.members = line.Progress.AtEnd, line.Progress.Move, line.Progress.Members
 			result.snapshot = f.draft.commit(line.Progress.LastRevision, time.Now())
 			return result, nil
 		}

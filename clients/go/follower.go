@@ -14,22 +14,32 @@ const (
 	retryMax       = 30 * time.Second
 	deniedRetryMax = 5 * time.Minute // a denial usually remains until an administrator acts
 	moveTimeout    = time.Second     // changes wait in the old stream for this time
+	learnTimeout   = 5 * time.Second // the stream waits for the request for the members
+	// A firewall can drop all packets to a learnt address, so it gets only the limit of a pause, or this time.
+	learntConnectMin = 2 * time.Second
+	// On a learnt address, the replica tries to return to a configured URL. The interval doubles.
+	returnIntervalMin, returnIntervalMax = 5 * time.Second, 10 * time.Minute
 )
 
 // follower reads the feed of a tenant, and reconnects after all errors.
 type follower struct {
-	replica        *Replica
-	client         *client
-	options        *Options
-	uncheckedRings []string
-	announcement   string    // the value of Changewell-Trials; empty if the replica takes no trials
-	reloadCode     string    // the code of the error after which the copy must be replaced
-	failedAt       time.Time // the first error since the last working connection
-	hasConnected   bool
+	replica         *Replica
+	client          *client
+	options         *Options
+	uncheckedRings  []string
+	announcement    string    // the value of Changewell-Trials; empty if the replica takes no trials
+	reloadCode      string    // the code of the error after which the copy must be replaced
+	failedAt        time.Time // the first error since the last working connection
+	hasConnected    bool
+	awaitsLeader    bool // the copy is from a node without a leader, so only a node with one can confirm it
+	hasWarnedOfURLs bool
 }
 
 func (f *follower) run(ctx context.Context) {
 	isRenewal := false
+	hasStoredCopy := f.replica.Snapshot().hasCopy()
+	var leaderless address // the last node that has reported noLeader since the last pause
+	var noLeader *Error
 	for attempts := 1; ; attempts++ {
 		token, _ := f.client.token.read()
 		before := f.replica.Snapshot()
@@ -50,18 +60,47 @@ func (f *follower) run(ctx context.Context) {
 			f.failedAt = time.Now()
 		}
 		f.replica.disconnect(problem)
-		f.client.useNextNode()
+		if problem.Code == "NO_LEADER" && !hasStoredCopy && !f.hasConnected && !f.awaitsLeader {
+			leaderless, noLeader = f.client.nodes.current(), problem
+		}
 		// The program may wait for the first connection, so the other URLs and a reload follow at once.
-		quickAttempts := len(f.client.nodes)
+		quickAttempts := len(f.client.nodes.configured)
 		if f.reloadCode != "" {
 			quickAttempts++
 		}
-		if f.hasConnected || attempts >= quickAttempts {
+		isPauseDue := f.hasConnected || attempts >= quickAttempts
+		if isPauseDue && noLeader != nil && !f.hasConnected {
+			f.loadStaleCopy(ctx, leaderless, noLeader)
+			noLeader = nil
+		}
+		f.client.nodes.skip()
+		if isPauseDue {
 			f.client.isReconnecting.Store(f.replica.Snapshot().hasCopy())
 			f.replica.update(func() { f.replica.haveAllURLsFailed = true })
 			f.pause(ctx, problem, token)
 		}
 	}
+}
+
+// loadStaleCopy lets a program start although no URL leads to a node with a leader. It ignores
+// errors, because the node can be too far behind to know the tenant.
+func (f *follower) loadStaleCopy(ctx context.Context, node address, noLeader *Error) {
+	defer f.client.reads.close()
+	// After a failure, the attempts must still reach each URL.
+	defer f.client.nodes.use(f.client.nodes.current())
+	f.client.nodes.use(node)
+	id, err := f.find(ctx, "?consistency=local")
+	if err != nil {
+		return
+	}
+	end, _, err := f.load(ctx, Snapshot{origin: origin{tenantID: id}})
+	if err != nil {
+		return
+	}
+	f.awaitsLeader = true
+	f.replica.advance(progress{snapshot: end.snapshot, isFirst: true, isReload: true, noLeader: noLeader})
+	f.client.nodes.arrive(end.snapshot.origin.clusterID)
+	f.learnMembers(ctx)
 }
 
 // pause waits for a random time, so that replicas do not reconnect together.
@@ -87,8 +126,13 @@ func pauseLimit(outage time.Duration, problem *Error) time.Duration {
 // connect follows the tenant on the current node until an error occurs.
 func (f *follower) connect(ctx context.Context) error {
 	defer f.client.reads.close()
+	check, cancel := context.WithTimeout(ctx, max(learntConnectMin, pauseLimit(time.Since(f.failedAt), nil)))
+	defer cancel()
+	if err := f.client.checkCluster(check, &f.client.reads, f.client.nodes.current()); err != nil {
+		return err
+	}
 	known := f.replica.Snapshot()
-	if known.hasCopy() {
+	if known.hasCopy() && !f.awaitsLeader {
 		// A ring that was created again replaces the parent. This check must work without a leader.
 		ringID, err := f.findOwnRing(ctx, "?consistency=local")
 		if err != nil {
@@ -105,10 +149,7 @@ func (f *follower) connect(ctx context.Context) error {
 		}
 	}
 	// A tenant that was deleted and created again has a new id.
-	id, err := f.findOwnRing(ctx, "")
-	if err == nil && id == "" {
-		id, _, err = f.findTenant(ctx, f.options.Tenant, "")
-	}
+	id, err := f.find(ctx, "")
 	if err == nil {
 		err = f.follow(ctx, Snapshot{origin: origin{tenantID: id}})
 	}
@@ -124,17 +165,26 @@ func (f *follower) follow(ctx context.Context, base Snapshot) error {
 	if err != nil {
 		return err
 	}
-	stream, err := f.openHistory(ctx, f.client.currentNode(), end.snapshot, "able")
+	f.learnMembers(ctx)
+	stream, err := f.openHistory(ctx, f.client.nodes.current(), end.snapshot, "able")
 	if err != nil {
 		return err
 	}
 	defer func() { stream.Close() }()
+	interval, triedAt := returnIntervalMin, time.Now()
 	for changes := newFeed(stream, end.snapshot, end.trial); ; {
 		next, err := changes.next()
 		if err != nil {
 			return err
 		}
 		f.replica.advance(next)
+		if next.members != nil {
+			f.client.nodes.learn(f.client.nodes.current(), next.snapshot.origin.clusterID, next.members)
+		}
+		isReturnDue := next.atEnd && f.client.nodes.current().clusterID != "" && time.Since(triedAt) >= interval
+		if isReturnDue {
+			next.move, interval, triedAt = "all", min(2*interval, returnIntervalMax), time.Now()
+		}
 		if next.move == "" {
 			continue
 		}
@@ -142,15 +192,37 @@ func (f *follower) follow(ctx context.Context, base Snapshot) error {
 			stream.Close()
 			stream, changes = moved, newFeed(moved, next.snapshot, next.trial)
 			f.replica.reporter.restart()
+		} else if isReturnDue && !f.hasWarnedOfURLs && ctx.Err() == nil {
+			f.hasWarnedOfURLs = true
+			f.options.Logger.Warn("changewell: replica uses a member, because no configured URL works. "+
+				"If the nodes were replaced, update the URLs before the next start.", "member", f.client.nodes.current().base)
 		}
 	}
+}
+
+// learnMembers is for nodes up to 0.4.0, which do not send the members in their streams.
+func (f *follower) learnMembers(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, learnTimeout)
+	defer cancel()
+	var cluster struct {
+		ClusterID string
+		Members   []struct{ APIAddress string }
+	}
+	if f.options.OnlyConfiguredURLs || f.client.call(ctx, "/cluster", nil, &cluster) != nil {
+		return
+	}
+	var members []string
+	for _, member := range cluster.Members {
+		members = append(members, member.APIAddress)
+	}
+	f.client.nodes.learn(f.client.nodes.current(), cluster.ClusterID, members)
 }
 
 // move opens a stream that continues at a state on another node. It returns nil if the replica must stay.
 func (f *follower) move(ctx context.Context, at progress) io.ReadCloser {
 	// Behind a load balancer, only a new connection can reach another node.
 	f.client.reads.close()
-	node := f.client.otherNode()
+	node := f.client.nodes.other()
 	ctx, cancel := context.WithCancel(ctx)
 	timer := time.AfterFunc(moveTimeout, cancel)
 	stream, err := f.openHistory(ctx, node, at.snapshot, at.move)
@@ -159,7 +231,7 @@ func (f *follower) move(ctx context.Context, at progress) io.ReadCloser {
 		f.client.reads.close()
 		return nil
 	}
-	f.client.position.Store(node)
+	f.client.nodes.use(node)
 	return cancelingBody{stream, cancel}
 }
 
@@ -173,7 +245,7 @@ func (b cancelingBody) Close() error {
 	return b.ReadCloser.Close()
 }
 
-func (f *follower) openHistory(ctx context.Context, node uint64, head *Snapshot, move string) (io.ReadCloser, error) {
+func (f *follower) openHistory(ctx context.Context, node address, head *Snapshot, move string) (io.ReadCloser, error) {
 	path := fmt.Sprintf("/changes?tenant=%s&since=%d", head.origin.tenantID, head.revision)
 	response, err := f.open(ctx, node, path, http.Header{"Changewell-Move": {move}}, head.origin.clusterID)
 	if err != nil {
@@ -182,38 +254,47 @@ func (f *follower) openHistory(ctx context.Context, node uint64, head *Snapshot,
 	return response.Body, nil
 }
 
-// catchUp reads the feed of the tenant, which is complete even if old history was deleted.
+// load reads the feed of the tenant, which is complete even if old history was deleted.
 // Only its end is a consistent state.
-func (f *follower) catchUp(ctx context.Context, base Snapshot) (*progress, error) {
+func (f *follower) load(ctx context.Context, base Snapshot) (end progress, isComplete bool, err error) {
 	path := fmt.Sprintf("/tenants/%s/changes?since=%d", base.origin.tenantID, base.revision)
-	response, err := f.open(ctx, f.client.currentNode(), path, http.Header{"Prefer": {"until-end"}}, base.origin.clusterID)
+	response, err := f.open(ctx, f.client.nodes.current(), path, http.Header{"Prefer": {"until-end"}}, base.origin.clusterID)
 	if err != nil {
-		return nil, err
+		return end, false, err
 	}
 	defer response.Body.Close()
 	if id := response.Header.Get(clusterHeader); id != "" {
 		base.origin.clusterID = id
 	}
 	base.decrypt = f.options.Decrypt
-	known := f.replica.Snapshot()
-	var end progress
-	for changes := newFeed(response.Body, &base, known.trial); !end.atEnd; {
+	for changes := newFeed(response.Body, &base, f.replica.Snapshot().trial); !end.atEnd; {
 		if end, err = changes.next(); err != nil {
-			return nil, err
+			return end, false, err
 		}
 	}
-	isComplete := response.Header.Get("Preference-Applied") == "until-end"
+	isComplete = response.Header.Get("Preference-Applied") == "until-end"
 	if isComplete {
 		// The next request can use the connection of a complete response.
 		_, _ = io.CopyN(io.Discard, response.Body, 1)
 	}
+	return end, isComplete, nil
+}
+
+// catchUp makes the replica current.
+func (f *follower) catchUp(ctx context.Context, base Snapshot) (*progress, error) {
+	known := f.replica.Snapshot()
+	end, isComplete, err := f.load(ctx, base)
+	if err != nil {
+		return nil, err
+	}
 	// A node that is behind must not replace a newer copy. Only a restore can lower the revision.
-	isSameHistory := f.reloadCode != "REVISION_LOST" && sameCluster(known.origin.clusterID, base.origin.clusterID)
+	isSameHistory := f.reloadCode != "REVISION_LOST" && sameCluster(known.origin.clusterID, end.snapshot.origin.clusterID)
 	if isSameHistory && end.snapshot.revision < known.revision {
 		const format = "The node is at revision %d, but the copy is at revision %d"
 		return nil, errorf("REVISION_AHEAD", format, end.snapshot.revision, known.revision)
 	}
-	f.reloadCode, f.failedAt, f.hasConnected = "", time.Time{}, true
+	f.reloadCode, f.failedAt, f.hasConnected, f.awaitsLeader = "", time.Time{}, true, false
+	f.client.nodes.arrive(end.snapshot.origin.clusterID)
 	end.isFirst, end.isReload = true, base.revision == 0
 	if isComplete && !f.options.Consumer.Disabled {
 		f.replica.reporter.lend(ctx, f.client.reads.transport, func() { f.replica.advance(end) })
@@ -225,7 +306,7 @@ func (f *follower) catchUp(ctx context.Context, base Snapshot) (*progress, error
 
 // open starts a stream, unless the node belongs to another cluster.
 func (f *follower) open(
-	ctx context.Context, node uint64, path string, header http.Header, clusterID string,
+	ctx context.Context, node address, path string, header http.Header, clusterID string,
 ) (*http.Response, error) {
 	if f.options.Inherit {
 		path += "&inherit=true"
@@ -249,6 +330,15 @@ func (f *follower) open(
 		return nil, inheritanceUnsupported()
 	}
 	return response, nil
+}
+
+// find returns the id of the own ring, or else of the tenant.
+func (f *follower) find(ctx context.Context, query string) (string, error) {
+	id, err := f.findOwnRing(ctx, query)
+	if err == nil && id == "" {
+		id, _, err = f.findTenant(ctx, f.options.Tenant, query)
+	}
+	return id, err
 }
 
 // findOwnRing returns an empty id if the replica must read the parent.

@@ -16,7 +16,10 @@ const waitForCurrentDefault = 2 * time.Second
 // Options configures a [Replica]. Tenant is required, and [Open] also requires URLs.
 type Options struct {
 	// URLs lists nodes of one cluster. The replica uses a random one until it fails.
+	// If none of them works, it uses the addresses of the members, which it learns from the cluster.
 	URLs []string
+	// OnlyConfiguredURLs makes the replica ignore the addresses of the members.
+	OnlyConfiguredURLs bool
 	// Tenant is a name or an id. The replica continues to follow a tenant that is renamed.
 	Tenant string
 	// Inherit adds the values that ancestors share. The nearest tenant wins.

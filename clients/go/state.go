@@ -51,6 +51,9 @@ func (r *Replica) advance(next progress) {
 		isUrgent := r.held != nil || r.refusal != refusal
 		r.publish(accepted)
 		r.state, r.problem, r.held, r.refusal = Current, nil, nil, refusal
+		if next.noLeader != nil {
+			r.setProblem(next.noLeader, nil)
+		}
 		// A report before the loops and the probe have finished would only delay the confirmation.
 		isEarly := r.consumer.isBusy() || r.needsProbe()
 		if next.hasWrite && !next.isFirst && (isUrgent || !isEarly) {

@@ -130,7 +130,8 @@ const long = {
 /** Long files for which `.ci/run` has no time. It has shorter tests of their features. */
 const overflow = {
   'clients/contract': [
-    'files', 'learnt-addresses', 'moves', 'processes', 'random.property', 'responses', 'rolling-restart', 'urls',
+    'files', 'learnt-addresses', 'moves', 'no-leader', 'processes', 'random.property', 'replaced-nodes', 'responses',
+    'rolling-restart', 'urls',
   ],
   'test/app': ['plugins'],
   'test/auth': ['leaks.property'],

@@ -131,13 +131,16 @@ export class Subscription {
     // Node.js would print the warnings of the client library with its process id and a hint for programmers.
     process.removeAllListeners('warning').on('warning', ({ message }) => printWarning(message))
     const credentials = new Credentials(await clientOptionsOf(options.url))
+    const isSingleRead = options.once === true || consumer.job === true
     const replica = await openReplica({
       ...credentials.options,
       tenant: target.tenant,
       folder,
       waitForCurrentMs: currentMs,
       logProblems: false,
-      signal: options.once || consumer.job ? AbortSignal.timeout(onceMs) : undefined,
+      // With --no-cache, a job fails instead of getting old values.
+      needsLeader: isSingleRead && options.cache === false,
+      signal: isSingleRead ? AbortSignal.timeout(onceMs) : undefined,
       // A command that ignores later changes must not delay writers that wait for consumers.
       consumer: options.once
         ? false

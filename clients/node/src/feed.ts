@@ -16,6 +16,8 @@ export interface Progress {
   trial: Trial | null
   /** Set if the node asks the reader to continue on another node, which needs this text. */
   move: string | undefined
+  /** The addresses of the members, at the start of a stream and whenever they change. */
+  members: string[] | undefined
 }
 
 const closingBrace = 0x7d
@@ -49,8 +51,8 @@ export async function * readFeed (response: IncomingMessage, tenant: Tenant | nu
         trialLinesLeft = head.trial.changes
       } else if (head.progress === undefined) update.add(head, text)
       else if (head.progress.atEnd || update.isEmpty) {
-        const { lastRevision: revision, atEnd, move } = head.progress
-        yield { update, revision, atEnd, trial, move }
+        const { lastRevision: revision, atEnd, move, members } = head.progress
+        yield { update, revision, atEnd, trial, move, members }
         update = new Update()
       }
     }
@@ -61,7 +63,7 @@ export async function * readFeed (response: IncomingMessage, tenant: Tenant | nu
 }
 
 interface LineHead extends ChangeHead {
-  progress?: { lastRevision: number, atEnd: boolean, move?: string }
+  progress?: { lastRevision: number, atEnd: boolean, move?: string, members?: string[] }
   trial?: { id: string | null, changes: number }
   problem?: Record<string, unknown>
 }

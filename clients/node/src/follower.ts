@@ -25,6 +25,8 @@ export interface FollowerOptions {
   rings: RingChoice | null
   copyName: string
   inherit: boolean
+  /** If true, the first copy must come from a node that has a leader. */
+  needsLeader: boolean
   signal: AbortSignal
   /** Called before each connection, which continues at the revision of the copy. */
   onConnect: () => void
@@ -35,7 +37,11 @@ export interface FollowerOptions {
    * trial is the same object as in the last call.
    */
   onProgress: (revision: number, update: Update, trial: Trial | null) => Promise<void>
+  /** Called with a first copy from a node without a leader, and with the error of that node. */
+  onStaleCopy: (revision: number, update: Update, problem: ChangewellError) => Promise<void>
   onProblem: (problem: ChangewellError) => void
+  /** Called when the replica stays on a learnt address, because a configured URL has failed again. */
+  onLearntNode: (node: Node) => void
   /** Called before each pause. Before the first one, each configured URL has failed. */
   onPause: () => void
   /** Called when the tenant of the copy no longer exists. */
@@ -67,6 +73,9 @@ const learnMsMax = 5000
 /** Changes wait in the old stream for this time. */
 const moveMsMax = 1000
 
+/** On a learnt address, the replica tries to return to a configured URL. The interval doubles. */
+const returnMs = { min: 5000, max: 600_000 }
+
 /** Follows the feed of a tenant. Reconnects after all errors, until the signal aborts. */
 export class Follower {
   readonly #options: FollowerOptions
@@ -82,6 +91,12 @@ export class Follower {
   #trial: Trial | null = null
   /** The node of the present attempt or stream. */
   #node: Node
+  /** True while the replica has had no data, and would take it from a node without a leader. */
+  #wantsStaleCopy = false
+  /** True if the copy is from a node without a leader. Only a node with a leader can then confirm it. */
+  #awaitsLeader = false
+  /** The last node that has reported `NO_LEADER` since the last pause. */
+  #leaderless: { node: Node, problem: ChangewellError } | null = null
 
   constructor (options: FollowerOptions) {
     this.#options = options
@@ -90,7 +105,8 @@ export class Follower {
   }
 
   async run (): Promise<void> {
-    const { http, signal, onConnect, onProblem } = this.#options
+    const { http, copy, needsLeader, signal, onConnect, onProblem } = this.#options
+    this.#wantsStaleCopy = copy.tenant === null && !needsLeader
     while (!signal.aborted) {
       const { current } = http.nodes
       const connectMsMax = Math.max(learntConnectMsMin, this.#pauseLimitMs())
@@ -111,21 +127,47 @@ export class Follower {
         if (signal.aborted) return
         http.nodes.skip(this.#node)
         onProblem(problem)
+        if (problem.code === 'NO_LEADER') this.#leaderless = { node: this.#node, problem }
         // The program may wait for the first connection, so the other URLs and a reload follow without a pause.
         const quickAttempts = http.nodes.configured.length + (this.#reloadCode === null ? 0 : 1)
-        if (++this.#startFailures >= quickAttempts) await this.#pause(problem, token)
+        if (++this.#startFailures < quickAttempts) continue
+        await this.#loadStaleCopy()
+        await this.#pause(problem, token)
       }
+    }
+  }
+
+  /** Lets a program start although no URL leads to a node with a leader. */
+  async #loadStaleCopy (): Promise<void> {
+    if (!this.#wantsStaleCopy || this.#leaderless === null) return
+    const { node, problem } = this.#leaderless
+    this.#leaderless = null
+    try {
+      const tenant = await this.#find(node, '?consistency=local')
+      const feed = await this.#open(node, `/tenants/${tenant.id}/changes?since=0`, '', { headers: { prefer: 'until-end' } })
+      for await (const { revision, update, atEnd } of readFeed(feed, { ...tenant, clusterId: clusterOf(feed) })) {
+        if (!atEnd) continue
+        this.#wantsStaleCopy = false
+        this.#awaitsLeader = true
+        await this.#options.onStaleCopy(revision, update, problem)
+        break
+      }
+      this.#options.http.nodes.setCluster(clusterOf(feed))
+      await this.#learnNodes(node)
+    } catch {
+      // The node can be too far behind to know the tenant, so its error says nothing about the cluster.
     }
   }
 
   async #connect (node: Node): Promise<void> {
     const { copy, rings, onGone } = this.#options
     const { tenant } = copy
+    const known = this.#awaitsLeader ? null : tenant
     // A ring that was created again replaces the parent. Like the feeds, this check must work without a leader.
-    const ringId = tenant === null ? null : await rings?.find(this.#tenantsOf(node, '?consistency=local'), false)
-    if (tenant !== null && tenant.id === (ringId ?? tenant.id)) {
+    const ringId = known === null ? null : await rings?.find(this.#tenantsOf(node, '?consistency=local'), false)
+    if (known !== null && known.id === (ringId ?? known.id)) {
       try {
-        return await this.#follow(node, tenant, this.#reloadCode === null ? copy.revision : 0)
+        return await this.#follow(node, known, this.#reloadCode === null ? copy.revision : 0)
       } catch (error) {
         const { code } = ChangewellError.from(error)
         if (code !== 'TENANT_NOT_FOUND' && code !== 'OTHER_CLUSTER') throw error
@@ -133,7 +175,7 @@ export class Follower {
     }
     // A tenant that was deleted and created again has a new id.
     try {
-      await this.#follow(node, await this.#find(node), 0)
+      await this.#follow(node, await this.#find(node, ''), 0)
     } catch (error) {
       const { code, details } = ChangewellError.from(error)
       if (code === 'TENANT_NOT_FOUND' && tenant !== null && isSame(details.clusterId, tenant.clusterId)) onGone()
@@ -141,9 +183,9 @@ export class Follower {
     }
   }
 
-  async #find (node: Node): Promise<Tenant> {
+  async #find (node: Node, query: string): Promise<Tenant> {
     const { copy, tenant, rings, copyName } = this.#options
-    const get = this.#tenantsOf(node, '')
+    const get = this.#tenantsOf(node, query)
     const ringId = await rings?.find(get, copy.tenant === null)
     const id = ringId ?? (await get(tenant)).id
     if (rings?.own != null && ringId === null) warn(`The ring ${rings.own} is gone, so this host reads ${tenant}.`)
@@ -179,11 +221,21 @@ export class Follower {
 
   /** Closes the stream after a move, and returns the new one. */
   async #readUntilMove (stream: IncomingMessage, path: string, clusterId: string): Promise<IncomingMessage> {
+    const { http, onLearntNode } = this.#options
+    let intervalMs = returnMs.min
+    let returnAt = this.#node.clusterId === null ? Infinity : performance.now() + intervalMs
     for await (const progress of readFeed(stream, null)) {
       await this.#report(progress)
-      const { move, revision } = progress
+      const { members, revision, atEnd } = progress
+      if (members !== undefined) http.nodes.learn(this.#node, clusterId, members)
+      const isReturnDue = atEnd && performance.now() >= returnAt
+      const move = isReturnDue ? 'all' : progress.move
       const moved = move === undefined ? null : await this.#move(path + revision, clusterId, move)
       if (moved !== null) return moved
+      if (!isReturnDue) continue
+      onLearntNode(this.#node)
+      intervalMs = Math.min(2 * intervalMs, returnMs.max)
+      returnAt = performance.now() + intervalMs
     }
     throw closedConnection()
   }
@@ -260,9 +312,11 @@ export class Follower {
     this.#backoff.succeeded()
     this.#startFailures = Infinity
     this.#isConfirmed = true
+    this.#wantsStaleCopy = this.#awaitsLeader = false
     this.#failedAt = null
   }
 
+  /** Nodes up to 0.4.0 do not send the members in their streams. */
   async #learnNodes (node: Node): Promise<void> {
     try {
       const { clusterId, members } = JSON.parse(await bodyOf(await this.#get(node, '/cluster'))) as Cluster

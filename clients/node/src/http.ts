@@ -19,7 +19,7 @@ export type Source = string | (() => string | Promise<string>)
 export interface ConnectionOptions {
   /**
    * URL of a node, or of several nodes, such as `https://cw-1:9000`. Any node of the cluster works. If no URL responds,
-   * the client uses the addresses of other members that it has learnt from the cluster.
+   * a replica uses the addresses of the members, which it learns from the cluster. A `Client` uses only these URLs.
    */
   url: string | readonly string[]
   /** Bearer token. */

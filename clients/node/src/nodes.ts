@@ -7,6 +7,11 @@ export interface Node extends Address {
   readonly connectMsMax?: number
 }
 
+const learntMax = 32
+
+/** These names lead to the host of the caller. */
+const ownHost = /^(?:(?:.+\.)?localhost\.?|127\.[\d.]+|0\.0\.0\.0|::1?|::ffff:7f..:.+)$/
+
 /**
  * The nodes of the cluster. All requests use the same node until it fails. Clients start with a random node, so that
  * they spread over the cluster.
@@ -53,25 +58,27 @@ export class Nodes {
   }
 
   /**
-   * Adds the nodes that a member of the cluster has reported, for the case that no configured node responds.
+   * Replaces the nodes that the cluster has reported, for the case that no configured node responds.
    *
    * @param member the other members have the same protocol and credentials
    * @param clusterId the cluster id in the same response
    * @param addresses `host:port` of each member
    */
-  learn ({ isSecure, authorization }: Node, clusterId: string, addresses: readonly string[]): void {
+  learn ({ isSecure, authorization, hostname }: Node, clusterId: string, addresses: readonly string[]): void {
     if (clusterId !== this.#clusterId) return
     this.#setLearnt(shuffled(addresses).flatMap((text) => {
       const address = parseAddress(`${isSecure ? 'https' : 'http'}://${text}`)
-      const isNew = address !== null && !this.configured.some(({ base }) => base === address.base)
-      return isNew ? [{ ...address, authorization, clusterId }] : []
-    }))
+      if (address === null || this.configured.some(({ base }) => base === address.base)) return []
+      // The loopback address of a remote node would lead to another program on this host.
+      return ownHost.test(address.hostname) && !ownHost.test(hostname) ? [] : [{ ...address, authorization, clusterId }]
+    }).slice(0, learntMax))
   }
 
   #setLearnt (learnt: readonly Node[]): void {
     const { current } = this
     // Behind a load balancer, these addresses are often unreachable, so the configured URLs are tried more often.
-    this.#order = learnt.length === 0 ? this.configured : learnt.flatMap((each) => [...this.configured, each])
+    // They come twice at the start, because the end of a connection does not show that its URL has failed.
+    this.#order = [...this.configured, ...learnt.flatMap((each) => [...this.configured, each])]
     this.#position = Math.max(0, this.#order.findIndex((each) => isSame(each, current)))
   }
 }

@@ -72,6 +72,12 @@ export interface ReplicaOptions extends ConnectionOptions {
    * logs the event `status` itself.
    */
   logProblems?: boolean | undefined
+  /**
+   * Refuses a first copy from a node without a leader.
+   *
+   * @internal
+   */
+  needsLeader?: boolean | undefined
   /** Limits the time to wait for the first copy, and for `current`. It has no effect after the replica is open. */
   signal?: AbortSignal | undefined
 }
@@ -122,6 +128,7 @@ export class Replica extends EventEmitter<Events> {
   /** The results of the last listeners on which no report depends. */
   #unreported: Array<Promise<unknown>> = []
   #haveAllUrlsFailed = false
+  #hasUsedLearntNode = false
 
   private constructor (options: ReplicaOptions, picked: RingChoice | undefined, http = new Http(options)) {
     super()
@@ -160,6 +167,7 @@ export class Replica extends EventEmitter<Events> {
       rings,
       copyName,
       inherit,
+      needsLeader: options.needsLeader === true,
       signal: this.#closing.signal,
       onConnect: () => this.#validation?.forget(),
       onArrival: () => this.#reporter.restart(),
@@ -168,7 +176,9 @@ export class Replica extends EventEmitter<Events> {
         for (const check of this.#waiters) check()
       },
       onProgress: (revision, update, trial) => this.#receive(revision, update, trial),
+      onStaleCopy: (revision, update, problem) => this.#receive(revision, update, null, problem),
       onProblem: (problem) => this.#handleProblem(problem),
+      onLearntNode: ({ base }) => this.#warnOfLearntNode(base),
       onGone: () => this.#publish('gone', this.#problem, this.#clear()),
     })
   }
@@ -494,21 +504,22 @@ export class Replica extends EventEmitter<Events> {
     return { tenantId: this.#copy.tenant!.id, report }
   }
 
-  async #receive (revision: number, update: Update, trial: Trial | null): Promise<void> {
-    if (this.#validation === null || this.#closing.signal.aborted) return this.#apply(revision, update, trial)
+  /** @param problem the reason why the data may be out of date */
+  async #receive (revision: number, update: Update, trial: Trial | null, problem?: ChangewellError): Promise<void> {
+    if (this.#validation === null || this.#closing.signal.aborted) return this.#apply(revision, update, trial, problem)
     const { rejection, rejectedTrial } = this.#validation
     const accepted = await this.#validation.check(revision, update, trial)
     if (this.#validation.rejectedTrial !== rejectedTrial) {
       this.#reporter.request()
       if (this.#validation.rejectedTrial !== null) this.#log?.rejectTrial(this.#validation.rejectedTrial.reason)
     }
-    if (accepted !== null) return this.#apply(revision, accepted.update, accepted.trial)
+    if (accepted !== null) return this.#apply(revision, accepted.update, accepted.trial, problem)
     if (this.#validation.rejection === rejection || this.#state === 'closed') return
     this.#reporter.request()
     this.#publish(this.#state === 'current' ? 'stale' : this.#state, this.#validation.rejection!.problem)
   }
 
-  #apply (revision: number, update: Update, trial: Trial | null): void {
+  #apply (revision: number, update: Update, trial: Trial | null, problem?: ChangewellError): void {
     // The last data of a connection can arrive after the replica was closed.
     if (this.#state === 'closed') return
     const { isEmpty } = update
@@ -527,7 +538,7 @@ export class Replica extends EventEmitter<Events> {
     this.#copy.confirmedAt = Date.now()
     // The first update is not needed, because the file starts with the complete copy.
     if (!isEmpty) this.#file?.save(this.#state === 'starting' ? new Update() : update)
-    this.#publish('current', null, changes, before)
+    this.#publish(problem === undefined ? 'current' : 'stale', problem ?? null, changes, before)
     // A report before the listeners have finished would only delay the confirmation.
     const hasNews = hasWrite || isOtherTrial
     if (!wasCurrent || (hasNews && this.#consumer?.listeners.isBusy !== true)) this.#reporter.request()
@@ -538,6 +549,14 @@ export class Replica extends EventEmitter<Events> {
     const isForbidden = problem.status === 403 && isRejection(problem)
     const changes = isForbidden && this.#options.onForbidden === 'clear' ? this.#clear() : []
     this.#publish(this.#state === 'current' ? 'stale' : this.#state, problem, changes)
+  }
+
+  /** The status does not show this problem, so `logProblems` does not apply. */
+  #warnOfLearntNode (url: string): void {
+    if (this.#hasUsedLearntNode || this.#state === 'closed') return
+    this.#hasUsedLearntNode = true
+    warn(`The replica of tenant "${this.ring ?? this.#options.tenant}" uses the member at ${url}, because no configured URL ` +
+      'works. If the nodes were replaced, update the URLs before the next start.')
   }
 
   #handleStorageProblem (): void {

@@ -1,7 +1,8 @@
 /**
  * - `starting`: there is no copy yet
  * - `current`: a node has confirmed the copy, and the connection is open
- * - `stale`: there is a copy, but no connection, or the option `validate` rejects the newest state
+ * - `stale`: there is a copy, but no connection; or the first copy is from a node without a leader; or the option
+ *   `validate` rejects the newest state
  * - `gone`: the tenant was deleted, so the copy is empty
  * - `closed`: the replica was closed, and the copy no longer changes
  */

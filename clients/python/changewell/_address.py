@@ -22,6 +22,8 @@ class Address:
     port: int
     prefix: str
     authorization: str | None = field(repr=False)
+    cluster_id: str = ""
+    """The cluster that has reported a learnt address. Empty for a configured URL."""
 
     @property
     def base(self) -> str:

@@ -1,20 +1,20 @@
 import _socket
 import json
 import math
-import random
 import secrets
 import selectors
 import socket
 import ssl
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from typing import Any, Literal
 
-from ._address import Address, parse_address
+from ._address import Address
 from ._credentials import Certificates, Token
 from ._error import ChangewellError
+from ._nodes import Nodes
 from ._threads import RLock
 
 CLUSTER_HEADER = "Changewell-Cluster-Id"
@@ -34,13 +34,9 @@ _DOCUMENT_BYTES_MAX = 1 << 20
 class Client:
     """Sends all requests to the same node, until the follower moves on. Follows no redirects."""
 
-    def __init__(
-        self, urls: Sequence[str], token: Token, basic: str | None, certificates: Certificates
-    ) -> None:
-        if not urls:
-            raise ValueError("The option url must contain at least one URL.")
-        # A random order spreads the replicas over the cluster, also if the program seeds `random`.
-        self.nodes = random.SystemRandom().sample([parse_address(url) for url in urls], len(urls))
+    def __init__(self, nodes: Nodes, token: Token, basic: str | None, certificates: Certificates) -> None:
+        self.nodes = nodes
+        self.learnt_connect_seconds: float = _CONNECT_SECONDS
         self.token = token
         self.connecting = RLock()
         self.is_reconnecting = False  # True after a pause of the follower, if the replica has a copy.
@@ -54,17 +50,6 @@ class Client:
         self.first_consumer_id = self._consumer_id  # Survives a fork, so that a trial picks all workers.
         # Idle connections save TLS handshakes. With gevent, each one works only in its own thread.
         self._kept: dict[Thread, tuple[Address, HTTPConnection]] = {}
-
-    def use_next_node(self) -> None:
-        self.nodes = self.nodes[1:] + self.nodes[:1]
-
-    def other_node(self) -> Address:
-        """Return another node at random, or the only one."""
-        return random.SystemRandom().choice(self.nodes[1:] or self.nodes)
-
-    def use_node(self, node: Address) -> None:
-        at = self.nodes.index(node)
-        self.nodes = self.nodes[at:] + self.nodes[:at]
 
     def call(
         self, path: str, body: object = None, thread: Thread = "follower", seconds: float = math.inf
@@ -87,7 +72,7 @@ class Client:
 
         `seconds` limits the time for connecting and for the headers.
         """
-        node, token = node or self.nodes[0], self.token.read()
+        node, token = node or self.nodes.current, self.token.read()
         deadline = time.monotonic() + seconds
         headers = {**headers, "Changewell-Consumer": self._consumer_id}
         if authorization := f"Bearer {token}" if token else self._basic or node.authorization:
@@ -134,8 +119,10 @@ class Client:
         if not self.connecting.acquire(timeout=_until(deadline, _HEADERS_SECONDS)):
             raise TimeoutError("timed out")
         try:
-            is_patient = node.is_secure and len(self.nodes) == 1
-            seconds = _ONLY_HANDSHAKE_SECONDS if is_patient else _CONNECT_SECONDS
+            is_patient = node.is_secure and len(self.nodes.configured) == 1
+            seconds: float = _ONLY_HANDSHAKE_SECONDS if is_patient else _CONNECT_SECONDS
+            if node.cluster_id:
+                seconds = min(self.learnt_connect_seconds, _CONNECT_SECONDS)
             return self._connect(node, _until(deadline, seconds))
         finally:
             self.connecting.release()
@@ -157,6 +144,8 @@ class Client:
                 connection = HTTPSConnection(node.host, node.port, timeout=seconds, context=context)
             stack.callback(connection.close)
             connection.connect()
+            if node.cluster_id:
+                _check_cluster(connection, node.cluster_id)
             self._sockets.add(connection.sock)
             stack.pop_all()
         return connection
@@ -182,6 +171,16 @@ class Client:
         while self._sockets:
             with suppress(OSError, TypeError):
                 _socket.socket.close(_plain(self._sockets.pop()))
+
+
+def _check_cluster(connection: HTTPConnection, cluster_id: str) -> None:
+    """Every error response has the cluster id. The path does not exist, so it needs no credentials."""
+    connection.request("HEAD", "/cluster-id")
+    with connection.getresponse() as response:
+        if response.getheader(CLUSTER_HEADER) != cluster_id:
+            raise OSError(f"the address does not belong to cluster {cluster_id}, which has reported it")
+        if response.will_close:
+            raise OSError("the node closes its connections")
 
 
 def _until(deadline: float, seconds_max: float) -> float:

@@ -25,6 +25,8 @@ class Progress(NamedTuple):
     """The feed or the trial had a change, even one that does not affect the copy."""
     move: str | None = None
     """Set if the node asks the reader to continue on another node, which needs this text."""
+    members: list[str] | None = None
+    """The addresses of the members, at the start of a stream and whenever they change."""
     is_first: bool = False
     """The first state of a connection, which starts from the accepted snapshot."""
     is_reload: bool = False
@@ -52,10 +54,9 @@ def read_feed(response: HTTPResponse, base: Snapshot, earlier_trial: Trial) -> I
         is_trial_changed = trial != earlier_trial
         if at_end or not (is_edited or is_trial_changed):
             snapshot = draft.commit(int(head["progress"]["lastRevision"]), datetime.now(timezone.utc))
-            move = head["progress"].get("move")
-            yield Progress(
-                snapshot, trial, at_end, is_edited, is_trial_changed, has_write or is_trial_changed, move
-            )
+            move, members = head["progress"].get("move"), head["progress"].get("members")
+            has_write = has_write or is_trial_changed
+            yield Progress(snapshot, trial, at_end, is_edited, is_trial_changed, has_write, move, members)
             has_write, earlier_trial = False, trial
     raise ChangewellError("UNREACHABLE", "The node closed the connection")
 

@@ -9,10 +9,10 @@ from http.client import HTTPException, HTTPResponse
 
 from ._address import Address
 from ._client import CLUSTER_HEADER, Client, inheritance_unsupported
-from ._error import ChangewellError, is_denial, problem_of
+from ._error import ChangewellError, is_denial, log, problem_of
 from ._feed import Progress, read_feed
 from ._reporter import Reporter
-from ._snapshot import Origin, Snapshot, has_copy
+from ._snapshot import NO_TRIAL, Origin, Snapshot, has_copy
 from ._state import State
 from ._target import Target
 from ._trial import without_trial
@@ -21,6 +21,11 @@ _RELOAD_CODES = ("HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "INHERITANCE
 _RETRY_SECONDS_MAX = 30
 _DENIED_RETRY_SECONDS_MAX = 300  # A denial usually remains until an administrator acts.
 _MOVE_SECONDS_MAX = 1  # Changes wait in the old stream for this time.
+_LEARN_SECONDS_MAX = 5  # The stream waits for the request for the members.
+# A firewall can drop all packets to a learnt address, so it gets only the limit of a pause, or this time.
+_LEARNT_CONNECT_SECONDS_MIN = 2
+# On a learnt address, the replica tries to return to a configured URL. The interval doubles.
+_RETURN_SECONDS_MIN, _RETURN_SECONDS_MAX = 5, 600
 
 
 class Follower:
@@ -42,9 +47,13 @@ class Follower:
         self._reload_code: str | None = None  # The error after which the copy must be replaced.
         self._failed_at: float | None = None  # The first error since the last working connection.
         self._has_connected = False
+        self._has_warned_of_urls = False
+        self._return_seconds = _RETURN_SECONDS_MIN
+        self._return_tried_at = 0.0  # The time of the arrival, or of the last attempt to return.
 
     def run(self) -> None:
-        is_renewal = False
+        is_renewal, nodes = False, self._client.nodes
+        leaderless: tuple[Address, ChangewellError] | None = None  # The last one since the last pause.
         for attempts in itertools.count(1):
             if self._state.closed.is_set():
                 return
@@ -66,17 +75,41 @@ class Follower:
             if self._failed_at is None:
                 self._failed_at = time.monotonic()
             self._state.disconnect(problem)
-            self._client.use_next_node()
+            if problem.code == "NO_LEADER":
+                leaderless = nodes.current, problem
+            nodes.skip()
             # The program may wait for the first connection, so the other URLs and a reload follow at once.
-            if self._has_connected or attempts >= len(self._client.nodes) + bool(self._reload_code):
+            if self._has_connected or attempts >= len(nodes.configured) + bool(self._reload_code):
+                if leaderless and self._is_starting():
+                    self._load_stale_copy(*leaderless)
+                leaderless = None
                 self._client.is_reconnecting = has_copy(self._state.snapshot)
                 self._state.note_outage()
                 self._pause(problem, token, time.monotonic() - self._failed_at)
 
+    def _is_starting(self) -> bool:
+        """The state stays `starting` if the program rejects the first copy."""
+        return self._state.name == "starting" and not (self._has_connected or self._state.awaits_leader)
+
+    def _load_stale_copy(self, node: Address, no_leader: ChangewellError) -> None:
+        """Let a program start although no URL leads to a node with a leader."""
+        nodes, next_node = self._client.nodes, self._client.nodes.current
+        nodes.use(node)
+        # The node can be too far behind to know the tenant, so its error says nothing about the cluster.
+        with suppress(Exception):
+            end, _ = self._load(self._find("?consistency=local"))
+            self._state.awaits_leader = True
+            self._state.advance(end._replace(trial=NO_TRIAL, is_first=True, is_reload=True), no_leader)
+            nodes.arrive(end.snapshot._origin.cluster_id)
+            self._learn_members()
+        self._client.close_kept("follower")
+        nodes.use(next_node)
+
     def _pause(self, problem: ChangewellError, token: str, outage_seconds: float) -> None:
         """Wait for a random time, so that replicas do not reconnect together."""
-        seconds = random.SystemRandom().uniform(0, pause_limit(outage_seconds, problem))
-        seconds += problem.retry_after_seconds
+        limit = pause_limit(outage_seconds, problem)
+        self._client.learnt_connect_seconds = max(_LEARNT_CONNECT_SECONDS_MIN, limit)
+        seconds = random.SystemRandom().uniform(0, limit) + problem.retry_after_seconds
         while seconds > 0 and not self._state.closed.wait(min(seconds, 1)):
             if is_denial(problem) and self._client.token.peek() != token:
                 return
@@ -85,17 +118,21 @@ class Follower:
     def _connect(self) -> None:
         """Follow the tenant on the current node until an error occurs."""
         known = self._state.snapshot
-        if has_copy(known):
+        if has_copy(known) and not self._state.awaits_leader:
             self._resume(known)
         try:
             # A tenant that was deleted and created again has a new id.
-            ring_id = self._target.find_ring("", is_required=not has_copy(known))
-            self._follow(Snapshot(_origin=Origin(tenant_id=ring_id or self._target.find_tenant())))
+            self._follow(self._find(""))
         except ChangewellError as problem:
             is_own_cluster = has_copy(known) and _same_cluster(problem.cluster_id, known)
             if problem.code == "TENANT_NOT_FOUND" and is_own_cluster:
                 self._state.disconnect(problem, is_gone=True)
             raise
+
+    def _find(self, query: str) -> Snapshot:
+        """Return an empty snapshot of the own ring, or else of the tenant."""
+        ring_id = self._target.find_ring(query, is_required=not has_copy(self._state.snapshot))
+        return Snapshot(_origin=Origin(tenant_id=ring_id or self._target.find_tenant(query)))
 
     def _resume(self, known: Snapshot) -> None:
         """Follow the tenant of the copy. Return if the tenant must be looked up again."""
@@ -110,28 +147,62 @@ class Follower:
                 raise
 
     def _follow(self, base: Snapshot) -> None:
-        at = self._catch_up(base)
+        at, nodes = self._catch_up(base), self._client.nodes
+        self._return_seconds, self._return_tried_at = _RETURN_SECONDS_MIN, time.monotonic()
+        self._learn_members()
         with ExitStack() as stream:
             response = stream.enter_context(self._open_history(at.snapshot, "able"))
             while True:
                 for progress in read_feed(response, at.snapshot, at.trial):
                     self._state.advance(progress)
-                    if progress.move and (moved := self._move(stream, progress.snapshot, progress.move)):
+                    if progress.members is not None:
+                        nodes.learn(progress.snapshot._origin.cluster_id, progress.members)
+                    if moved := self._move_if_due(stream, progress):
                         response, at = moved, progress
                         break
+
+    def _learn_members(self) -> None:
+        """Nodes up to 0.4.0 do not send the members in their streams."""
+        if self._client.nodes.only_configured:
+            return
+        with suppress(Exception):
+            cluster = self._client.call("/cluster", seconds=_LEARN_SECONDS_MAX)
+            addresses = [member["apiAddress"] for member in cluster["members"]]
+            self._client.nodes.learn(cluster["clusterId"], addresses)
+
+    def _move_if_due(self, stream: ExitStack, at: Progress) -> HTTPResponse | None:
+        """Move if the node asks for it, or to return from a learnt address."""
+        node = self._client.nodes.current
+        if at.move:
+            return self._move(stream, at.snapshot, at.move)
+        is_due = time.monotonic() >= self._return_tried_at + self._return_seconds
+        if not (is_due and at.at_end and node.cluster_id):
+            return None
+        moved = self._move(stream, at.snapshot, "all")
+        self._return_seconds = min(2 * self._return_seconds, _RETURN_SECONDS_MAX)
+        self._return_tried_at = time.monotonic()
+        if moved is None and not self._has_warned_of_urls and not self._state.closed.is_set():
+            self._has_warned_of_urls = True
+            log.warning(
+                "replica of %s uses the member at %s, because no configured URL works. "
+                "If the nodes were replaced, update the URLs before the next start.",
+                self._state.tenant,
+                node.base,
+            )
+        return moved
 
     def _move(self, stream: ExitStack, head: Snapshot, move: str) -> HTTPResponse | None:
         """Replace the stream with one from another node. Return None if the replica must stay."""
         # Behind a load balancer, only a new connection can reach another node.
         self._client.close_kept("follower")
-        node, attempt = self._client.other_node(), ExitStack()
+        node, attempt = self._client.nodes.other(), ExitStack()
         try:
             response = attempt.enter_context(self._open_history(head, move, _MOVE_SECONDS_MAX, node))
         except Exception:
             return None
         stream.close()
         stream.enter_context(attempt)
-        self._client.use_node(node)
+        self._client.nodes.use(node)
         if not self._state.left.is_set():
             self._client.abort_report()
         self._state.report_now.set()
@@ -144,8 +215,11 @@ class Follower:
         path = f"/changes?tenant={head._origin.tenant_id}&since={head.revision}"
         return self._open(path, head, {"Changewell-Move": move}, seconds, node)
 
-    def _catch_up(self, base: Snapshot) -> Progress:
-        """Read the feed of the tenant, which is complete even if old history was deleted."""
+    def _load(self, base: Snapshot) -> tuple[Progress, bool]:
+        """Read the feed of the tenant, which is complete even if old history was deleted.
+
+        Return its end, and whether the connection is still open.
+        """
         cluster_id, tenant_id = base._origin
         path = f"/tenants/{tenant_id}/changes?since={base.revision}"
         with self._open(path, base, {"Prefer": "until-end"}) as response:
@@ -159,6 +233,11 @@ class Follower:
                 # The next request can use the connection of a complete response.
                 with suppress(OSError, HTTPException):
                     response.read(1)
+        return end, is_reusable
+
+    def _catch_up(self, base: Snapshot) -> Progress:
+        end, is_reusable = self._load(base)
+        cluster_id = end.snapshot._origin.cluster_id
         # A node that is behind must not replace a newer copy. Only a restore can lower the revision.
         known, revision = self._state.snapshot, end.snapshot.revision
         is_same_history = self._reload_code != "REVISION_LOST" and _same_cluster(cluster_id, known)
@@ -167,6 +246,8 @@ class Follower:
             raise ChangewellError("REVISION_AHEAD", message)
         self._reload_code = None
         self._failed_at = None
+        self._state.awaits_leader = False
+        self._client.nodes.arrive(cluster_id)
         if self._has_connected:
             self._client.abort_report()
         self._has_connected = True

@@ -20,6 +20,7 @@ from ._file import CopyFile
 from ._follower import Follower
 from ._hosts import is_pool_worker, is_repeating_main, is_starting_subprocess, is_uwsgi_master, uwsgi_problem
 from ._loops import Loop
+from ._nodes import Nodes
 from ._probe import Probe
 from ._problem_log import OUTAGE_SECONDS
 from ._reporter import Reporter
@@ -44,6 +45,7 @@ class Replica:
 
     Args:
         url: One or several nodes of a cluster. The replica uses a random one until it fails.
+            If none of them works, it uses the addresses of the members, which it learns from the cluster.
         tenant: A name or an id. The replica continues to follow a tenant that is renamed.
         inherit: Adds the values that ancestors share. The nearest tenant wins.
         rings: Rings with rising percentages, such as "canary=5,early=25". The instance of the
@@ -66,6 +68,7 @@ class Replica:
         ca_file: The trusted CAs as PEM. Default: the CAs of the system.
         cert_file: A client certificate as PEM.
         key_file: The private key of the client certificate.
+        only_configured_urls: Ignores the addresses of the members.
 
     Raises:
         ValueError: An option is invalid.
@@ -91,13 +94,15 @@ class Replica:
         ca_file: StrPath | None = None,
         cert_file: StrPath | None = None,
         key_file: StrPath | None = None,
+        only_configured_urls: bool = False,
     ) -> None:
         urls = [url] if isinstance(url, str) else url
         identity = consumer or _DEFAULT_CONSUMER
         if user and (token or token_file):
             raise ValueError("Set only one of the options token, token_file and user.")
         certificates = Certificates(ca_file, cert_file, key_file)
-        self._client = Client(urls, Token(token, token_file), basic_authorization(user), certificates)
+        nodes = Nodes(urls, only_configured=only_configured_urls)
+        self._client = Client(nodes, Token(token, token_file), basic_authorization(user), certificates)
         self._target = Target(self._client, tenant, rings, identity.instance or socket.gethostname())
         self._state = State(
             tenant=tenant,
@@ -177,7 +182,7 @@ class Replica:
         seconds = self._wait_for_current
         limit = min(self._timeout, _WAIT_FOR_CURRENT_SECONDS if seconds is None else seconds)
         state.wait(is_settled, self._timeout if first_name == "starting" else limit)
-        if first_name != "starting" and (problem := state.problem) is not None:
+        if state.name != "starting" and (problem := state.problem) is not None:
             # A short program would otherwise use the old copy without a warning.
             state.problem_log.note(problem, is_outage_certain=True)
         elif state.name == "stale":

@@ -67,6 +67,8 @@ class State:
         self._refusal: Rejection | None = None  # The node still sends a trial that `validate` has rejected.
         self.last_report: Report | None = None
         self.have_all_urls_failed = False
+        # The copy is from a node without a leader, so only a node with one can confirm it.
+        self.awaits_leader = False
         self.problem_log = ProblemLog(self.tenant)
         self.create_locks()
 
@@ -107,8 +109,8 @@ class State:
             self._publish(stored, "stale", None)
         return reason
 
-    def advance(self, progress: Progress) -> None:
-        """Handle a state that a node has confirmed."""
+    def advance(self, progress: Progress, no_leader: ChangewellError | None = None) -> None:
+        """Handle a state that a node has confirmed, or a first copy from a node without a leader."""
         current, committed, offered = self.snapshot, progress.snapshot, progress.trial
         refusal = self._refusal
         if refusal is not None and refusal.trial == offered.id and refusal.revision <= committed.revision:
@@ -127,7 +129,7 @@ class State:
             refusal = refusal or rejection_of(committed.revision, reason, offered.id)
         is_urgent = self.held is not None or accepted is None or refusal is not self._refusal
         if accepted is not None:
-            self._publish(accepted, "current", None, refusal=refusal)
+            self._publish(accepted, "stale" if no_leader else "current", no_leader, refusal=refusal)
         elif reason is not None:
             self._hold(progress, reason, offered.id, refusal)
         if is_new:

@@ -25,8 +25,8 @@ class Target:
         if ends:
             log.info("picked a ring: %s reads %s", host, self.ring or tenant)
 
-    def find_tenant(self) -> str:
-        return str(self._client.call(_path_of(self.tenant))["id"])
+    def find_tenant(self, query: str) -> str:
+        return str(self._client.call(_path_of(self.tenant) + query)["id"])
 
     def find_ring(self, query: str, *, is_required: bool) -> str | None:
         """Return the id of the own ring, or None if the replica must read the parent."""

@@ -1,6 +1,7 @@
 package io.changewell.client;
 
 import java.time.LocalDate;
+import java.util.List;
 import java.util.Map;
 
 /** One line of a feed. */
@@ -30,13 +31,17 @@ final class FeedLine {
     final TrialStart trial;
     /** Null unless the node asks the reader to continue on another node, which needs this text. */
     final String move;
+    /** The addresses of the members, at the start of a stream and whenever they change. Otherwise null. */
+    final List<String> addresses;
 
     private FeedLine(Edit edit, long revision) {
-        this(edit, revision, false, false, null, null);
+        this(edit, revision, false, false, null, Map.of());
     }
 
-    private FeedLine(Edit edit, long revision, boolean isProgress, boolean atEnd, TrialStart trial, String move) {
-        this.move = move;
+    private FeedLine(Edit edit, long revision, boolean isProgress, boolean atEnd, TrialStart trial,
+            Map<?, ?> progress) {
+        move = (String) progress.get("move");
+        addresses = progress.get("members") instanceof List<?> list ? list.stream().map(String::valueOf).toList() : null;
         this.trial = trial;
         this.edit = edit;
         this.revision = revision;
@@ -76,11 +81,11 @@ final class FeedLine {
         Map<String, Object> members = membersOf(line);
         if (members.get("progress") instanceof Map<?, ?> progress) {
             return new FeedLine(null, (Long) progress.get("lastRevision"), true, (Boolean) progress.get("atEnd"),
-                null, (String) progress.get("move"));
+                null, progress);
         }
         if (members.get("trial") instanceof Map<?, ?> trial) {
             TrialStart start = new TrialStart((String) trial.get("id"), (Long) trial.get("changes"));
-            return new FeedLine(null, 0, false, false, start, null);
+            return new FeedLine(null, 0, false, false, start, Map.of());
         }
         if (members.containsKey("problem")) throw ChangewellException.of(Json.members(members.get("problem")), 0);
         return new FeedLine(edit(members, line), (Long) members.get("revision"));

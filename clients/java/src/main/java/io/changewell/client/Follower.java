@@ -24,10 +24,15 @@ final class Follower implements Runnable {
     private static final long LEARN_MS_MAX = 5_000;
     /** Changes wait in the old stream for this time. */
     private static final Duration MOVE_MAX = Duration.ofSeconds(1);
+    /** On a learnt address, the replica tries to return to a configured URL. The interval doubles. */
+    private static final long RETURN_NS_MIN = TimeUnit.SECONDS.toNanos(5);
+    private static final long RETURN_NS_MAX = TimeUnit.MINUTES.toNanos(10);
     private static final String MOVE_HEADER = "Changewell-Move";
 
     /** The committed data and the trial that a node has sent, and whether its connection is still open. */
     private record State(Copy committed, Trial trial, boolean isReusable) {}
+
+    private record Leaderless(Node node, ChangewellException problem) {}
 
     private final Http http;
     private final String tenant;
@@ -48,6 +53,11 @@ final class Follower implements Runnable {
     private boolean isConfirmed;
     /** True if the copy of this connection was loaded from the start, and is not visible yet. */
     private boolean isReload;
+    /** The last node that has reported NO_LEADER since the last pause, or null. */
+    private Leaderless leaderless;
+    private long returnIntervalNs;
+    /** The time of the arrival, or of the last attempt to return. */
+    private long returnTriedAt;
 
     Follower(Http http, ReplicaBuilder options, RingChoice rings, LiveCopy live, Reporter reporter) {
         this.http = http;
@@ -79,9 +89,12 @@ final class Follower implements Runnable {
                     if (wasConfirmed && problem.status() == 401 && !Objects.equals(token, http.tokenOrNull())) continue;
                     http.nodes.skip(source);
                     handle(problem);
+                    if (problem.code().equals("NO_LEADER")) leaderless = new Leaderless(source, problem);
                     // The program may wait for the first connection, so the other URLs and a reload follow at once.
                     int quickAttempts = http.nodes.configured + (reloadCode == null ? 0 : 1);
                     if (!hasConnected && attempts < quickAttempts) continue;
+                    if (leaderless != null && live.status().state() == Status.State.STARTING) loadStaleCopy(leaderless);
+                    leaderless = null;
                     http.setReconnecting(live.view().copy.identity != null);
                     live.allUrlsFailed.complete(null);
                     backoff.pause(problem);
@@ -90,6 +103,26 @@ final class Follower implements Runnable {
         } catch (InterruptedException closed) {
             // The replica was closed.
         }
+    }
+
+    /** Lets a program start although no URL leads to a node with a leader. */
+    private void loadStaleCopy(Leaderless from) throws InterruptedException {
+        Copy copy;
+        try {
+            Edit.Identity found = findTenant(from.node, "?consistency=local");
+            String path = "/tenants/" + Http.escape(found.tenantId()) + "/changes?since=";
+            copy = load(from.node, path, new Copy(found, 0, null)).committed;
+        } catch (RuntimeException error) {
+            // The node can be too far behind to know the tenant, so its error says nothing about the cluster.
+            return;
+        }
+        live.noLeader = from.problem;
+        // Opening must not wait for a confirmation.
+        live.settled.complete(null);
+        isReload = true;
+        offer(copy, Trial.NONE);
+        http.nodes.setCluster(copy.identity.clusterId());
+        findNodes(from.node);
     }
 
     private void handle(ChangewellException problem) {
@@ -103,14 +136,15 @@ final class Follower implements Runnable {
     /** Follows the changes until the connection fails, which always ends with an exception. */
     private void follow(Node node) throws InterruptedException {
         Copy copy = live.view().copy.committed;
-        boolean continues = copy.identity != null && !hasNewRing(node, copy.identity);
+        // The search for the tenant needs a leader, which must confirm a copy from a node without one.
+        boolean continues = copy.identity != null && live.noLeader == null && !hasNewRing(node, copy.identity);
         try {
             if (continues) follow(node, reloadCode == null ? copy : new Copy(copy.identity, 0, null));
         } catch (ChangewellException error) {
             if (!error.code().equals("TENANT_NOT_FOUND") && !error.code().equals("CLUSTER_CHANGED")) throw error;
         }
         // A tenant that was deleted and created again has a new id.
-        follow(node, new Copy(findTenant(node), 0, null));
+        follow(node, new Copy(findTenant(node, ""), 0, null));
     }
 
     /** A ring that was created again replaces the parent. Like the feeds, this check must work without a leader. */
@@ -139,6 +173,7 @@ final class Follower implements Runnable {
             throw new ChangewellException("REVISION_AHEAD", "The node has older data than the copy.", null);
         }
         http.nodes.setCluster(copy.identity.clusterId());
+        live.noLeader = null;
         if (isReload || !live.hasAccepted(copy, loaded.trial)) offer(copy, loaded.trial);
         else live.publish(old.at(copy.revision), false);
         CountDownLatch reported = reporter.restart();
@@ -203,6 +238,8 @@ final class Follower implements Runnable {
         Trial trial = Trial.NONE;
         List<Edit> edits = new ArrayList<>();
         boolean hasWrite = false;
+        returnIntervalNs = RETURN_NS_MIN;
+        returnTriedAt = System.nanoTime();
         Response response = http.send(node, feed(node, path, copy).header(MOVE_HEADER, "able"));
         try {
             check(response, copy);
@@ -213,6 +250,7 @@ final class Follower implements Runnable {
                     continue;
                 }
                 if (line.edit != null) edits.add(line.edit);
+                if (line.addresses != null) http.nodes.learn(source, copy.identity.clusterId(), line.addresses);
                 hasWrite |= !line.isProgress;
                 boolean hasNewTrial = line.isProgress && !trial.equals(offered);
                 // Without `atEnd`, the last change can be in the middle of a batch.
@@ -231,7 +269,8 @@ final class Follower implements Runnable {
                 boolean isUrgent = wasRejected || live.trialRejection != trialRejection;
                 if ((hasWrite || hasNewTrial) && (isUrgent || !isEarly)) reporter.request();
                 hasWrite = false;
-                Response moved = line.move == null ? null : move(path, copy, line.move);
+                if (!line.atEnd) continue;
+                Response moved = line.move == null ? returnIfDue(path, copy) : move(path, copy, line.move);
                 if (moved == null) continue;
                 response.close();
                 response = moved;
@@ -241,6 +280,16 @@ final class Follower implements Runnable {
         } finally {
             response.close();
         }
+    }
+
+    /** Like {@link #move}, from a learnt address to a configured URL. */
+    private Response returnIfDue(String path, Copy copy) throws InterruptedException {
+        if (source.clusterId() == null || System.nanoTime() - returnTriedAt < returnIntervalNs) return null;
+        Response moved = move(path, copy, "all");
+        if (moved == null) live.log.noteLearntNode(source);
+        returnIntervalNs = Math.min(2 * returnIntervalNs, RETURN_NS_MAX);
+        returnTriedAt = System.nanoTime();
+        return moved;
     }
 
     /** Opens a stream on another node, which becomes the current one. Returns null if the replica must stay. */
@@ -308,11 +357,11 @@ final class Follower implements Runnable {
         return live.consumer == null ? request : request.header(ConsumerState.ID_HEADER, live.consumer.id);
     }
 
-    private Edit.Identity findTenant(Node node) throws InterruptedException {
+    private Edit.Identity findTenant(Node node, String query) throws InterruptedException {
         Edit.Identity known = live.view().copy.identity;
-        String ringId = rings == null ? null : rings.find(name -> getTenant(node, name, ""), known == null);
+        String ringId = rings == null ? null : rings.find(name -> getTenant(node, name, query), known == null);
         if (ringId != null) return new Edit.Identity(null, ringId, copyName);
-        try (Response response = get(node, "/tenants/" + Http.escape(tenant))) {
+        try (Response response = get(node, "/tenants/" + Http.escape(tenant) + query)) {
             if (response.status == 200) {
                 if (rings != null) rings.warnOfFallback();
                 Object id = Json.readObject(response.text()).get("id");
@@ -326,7 +375,7 @@ final class Follower implements Runnable {
         }
     }
 
-    /** Learns the addresses of the other nodes, for the case that the configured ones fail. */
+    /** Learns the addresses of the members. Nodes up to 0.4.0 do not send them in their streams. */
     private void findNodes(Node node) {
         try (Response response = get(node, "/cluster")) {
             if (response.status != 200) return;
@@ -336,8 +385,10 @@ final class Follower implements Runnable {
                 addresses.add((String) ((Map<?, ?>) member).get("apiAddress"));
             }
             http.nodes.learn(node, (String) cluster.get("clusterId"), addresses);
-        } catch (RuntimeException | InterruptedException error) {
+        } catch (RuntimeException error) {
             // The next connection tries it again.
+        } catch (InterruptedException closed) {
+            Thread.currentThread().interrupt();
         }
     }
 }

@@ -45,6 +45,8 @@ final class LiveCopy {
     volatile Rejection trialRejection;
     /** A line for error messages if the program has rejected the copy on disk. */
     volatile String storedRejection = "";
+    /** The error of the node without a leader that has sent the first copy. Null after a node with one has responded. */
+    volatile ChangewellException noLeader;
 
     LiveCopy(String tenant, ConsumerState consumer, Validator validator, Decrypter decrypter) {
         log = new ProblemLog(tenant);
@@ -158,7 +160,8 @@ final class LiveCopy {
         // The program can end as soon as it sees the copy, so the copy must be queued for the disk first.
         if (disk != null) disk.save(copy.committed, now.toEpochMilli());
         replace(copy, isReload);
-        set(new Status(Status.State.CURRENT, copy.revision, now, null, status.storageProblem()));
+        Status.State state = noLeader == null ? Status.State.CURRENT : Status.State.STALE;
+        set(new Status(state, copy.revision, now, noLeader, status.storageProblem()));
         // After the status, because a caller of reached() can read it at once.
         SortedMap<Long, CompletableFuture<Void>> reached = awaited.headMap(copy.revision + 1);
         // On another thread, because the application can add slow actions to the future.

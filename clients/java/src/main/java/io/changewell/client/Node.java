@@ -29,6 +29,8 @@ record Node(String scheme, String host, String port, String path, String authori
         + "(?<host>\\[[\\da-f.]*:[\\da-f:.]+(?:%[\\w.]+)?]|[^\\x00-\\x20#%/:<>?@\\[\\]^|]+)(?<port>:\\d*)?"
         + "(?<path>/[^?#]*)?(?:[?#].*)?", Pattern.CASE_INSENSITIVE);
     private static final Pattern NOT_IN_PATH = Pattern.compile("%(?!\\p{XDigit}{2})|[^\\w%.~!$&'()*+,;=:@-]");
+    private static final Pattern OWN_HOST = Pattern.compile(
+        "(.+\\.)?localhost\\.?|127\\.[\\d.]+|0\\.0\\.0\\.0|\\[([0:]+1?|::ffff:(127\\.|7f..:).+)]");
 
     /** Returns null unless the text is a URL with the scheme http or https. Ignores the query and the fragment. */
     static Node parse(String text) {
@@ -78,6 +80,11 @@ record Node(String scheme, String host, String port, String path, String authori
     Node member(String address, String cluster) {
         Node member = parse(scheme + "://" + address);
         return member == null ? null : new Node(scheme, member.host, member.port, "", authorization, cluster);
+    }
+
+    /** Returns true if the name leads to the host of the caller. */
+    boolean isOwnHost() {
+        return OWN_HOST.matcher(host).matches();
     }
 
     /** Returns false for a host that the class URI, and therefore HttpClient, rejects, such as {@code stack_cw}. */

@@ -12,6 +12,8 @@ import java.util.concurrent.ThreadLocalRandom;
  * they spread over the cluster.
  */
 final class Nodes {
+    private static final int LEARNT_MAX = 32;
+
     /** Has an element after a request of the application has succeeded. The replica then tries to connect again. */
     final BlockingQueue<Node> successes = new ArrayBlockingQueue<>(1);
     /** The configured URLs in random order, followed by the addresses that the cluster has reported. */
@@ -71,7 +73,7 @@ final class Nodes {
     }
 
     /**
-     * Adds the nodes that a member of the cluster has reported, for the case that no configured node responds.
+     * Replaces the nodes that the cluster has reported, for the case that no configured node responds.
      *
      * @param member the other members have the same scheme and credentials
      * @param id the cluster id in the same response
@@ -84,9 +86,11 @@ final class Nodes {
         List<Node> next = new ArrayList<>(own);
         List<String> shuffled = new ArrayList<>(addresses);
         Collections.shuffle(shuffled);
-        for (String address : shuffled) {
+        for (String address : shuffled.subList(0, Math.min(LEARNT_MAX, shuffled.size()))) {
             Node node = member.member(address, id);
             if (node == null || own.stream().anyMatch(each -> each.toString().equals(node.toString()))) continue;
+            // The loopback address of a remote node would lead to another program on this host.
+            if (node.isOwnHost() && !member.isOwnHost()) continue;
             // A client outside of a private network cannot reach this address, and an attempt takes seconds. It
             // therefore tries the configured URLs again first.
             next.addAll(own);

@@ -18,6 +18,7 @@ final class ProblemLog {
     /** The last logged problem since the replica was current, or null. */
     private String logged;
     private boolean hasStorageProblem;
+    private boolean hasUsedLearntNode;
 
     ProblemLog(String tenant) {
         subject = "The replica of tenant " + Json.quote(tenant);
@@ -52,6 +53,13 @@ final class ProblemLog {
     /** A node has sent a state. The replica stays stale while a slow validator checks it, but that is no outage. */
     synchronized void noteResponse() {
         outage = null;
+    }
+
+    synchronized void noteLearntNode(Node node) {
+        if (hasUsedLearntNode) return;
+        hasUsedLearntNode = true;
+        warn(subject + " uses the member at " + node + ", because no configured URL works. "
+            + "If the nodes were replaced, update the URLs before the next start.");
     }
 
     /** Logs an outage at once, because a short program can end before the timer. */

@@ -38,6 +38,14 @@ class NodesTest {
     }
 
     @Test
+    void ignoresTheLoopbackAddressesOfARemoteNode() {
+        Nodes nodes = new Nodes(List.of("http://proxy"));
+        nodes.setCluster("1");
+        nodes.learn(nodes.current(), "1", List.of("127.0.0.2:1", "localhost:1", "[::1]:1", "0.0.0.0:1", "a:1"));
+        assertEquals(Set.of("http://proxy", "http://a:1"), Set.copyOf(sequence(nodes, 20)));
+    }
+
+    @Test
     void skipsANodeOnlyOnceIfSeveralRequestsFail() {
         Nodes nodes = new Nodes(List.of("http://a", "http://b", "http://c"));
         Node first = nodes.current();
