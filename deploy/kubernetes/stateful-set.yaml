@@ -112,10 +112,11 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # With fallback, the Service still answers local reads while the cluster has no majority.
+          # With the header, the Service still answers local reads while the cluster has no majority.
           readinessProbe:
             httpGet:
-              path: /readyz?fallback=true
+              path: /readyz
+              httpHeaders: [{ name: Changewell-Fallback, value: "true" }]
               port: api
             periodSeconds: 5
             timeoutSeconds: 5

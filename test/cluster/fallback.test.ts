@@ -37,12 +37,12 @@ t.test('without a leader, a node stays ready only while too few voters are ready
   await waitFor(async () => (await survivor.view()).leader === null, 'the leader to step down')
   const probe = async (node: ClusterNode, ready: ClusterNode[] | string) => {
     await writeFile(file, typeof ready === 'string' ? ready : JSON.stringify(ready.map(({ id }) => id)))
-    return (await node.get('/readyz?fallback=true')).status
+    return (await node.get('/readyz', { 'changewell-fallback': 'true' })).status
   }
 
   t.equal(await probe(survivor, []), 200)
   t.equal(await probe(survivor, [survivor, others[0]]), 200, 'another node without a leader is ready too')
-  matches(t, await survivor.get('/readyz?verbose'), { status: 503, body: { code: 'NOT_READY' } }, 'only with the parameter')
+  matches(t, await survivor.get('/readyz'), { status: 503, body: { code: 'NOT_READY' } }, 'only with the header')
   t.equal(await probe(survivor, others), 503, 'the majority works behind a partition')
   t.equal(await probe(survivor, 'no JSON'), 503, 'the provider fails')
   t.equal(await probe(await add(survivor.proxy.address), []), 503, 'a new node has no data')

@@ -50,7 +50,7 @@ function assertCompatible (t: Test, objects: KubernetesObject[], before: Kuberne
   const withoutNewAlerts = (name: string, value: any): unknown => name === 'rules' ? value.filter((rule: object) => !isNewAlert(rule)) : value
   const normalize = (list: KubernetesObject[]): string => JSON.stringify(list, withoutNewAlerts)
     .replace(/(changewell[:-]|version":")\d+\.\d+\.\d+/g, '$1')
-    .replaceAll('/readyz?fallback=true', '/readyz')
+    .replaceAll('"httpHeaders":[{"name":"Changewell-Fallback","value":"true"}],', '')
   const expected = normalize(before)
     .replace(/(_HOST","value":)"0\.0\.0\.0"/g, '$1"::"')
     .replace(/("fsGroupChangePolicy":)"OnRootMismatch"/g, '$1"Always"')

@@ -16,12 +16,6 @@ function containerWith (tag: string): any {
   return set!.spec.template.spec.containers[0]
 }
 
-test('the readiness probe asks for the fallback only if the tag names a release that has it', { skip }, async (t) => {
-  const pathWith = (tag: string): string => containerWith(tag).readinessProbe.httpGet.path
-  for (const tag of ['', '0.5.0', 'v0.5.0-arm64']) t.equal(pathWith(tag), '/readyz?fallback=true', tag)
-  for (const tag of ['0.4.0', 'latest', '20240101', '2024.01.01', '77.8.9']) t.equal(pathWith(tag), '/readyz', tag)
-})
-
 for (const [tag, { folder, missing }] of Object.entries(builds)) {
   test(`release ${tag} accepts the variables and the readiness probe of the chart`, { skip: skip || missing }, async (t) => {
     const container = containerWith(tag)
@@ -36,9 +30,9 @@ for (const [tag, { folder, missing }] of Object.entries(builds)) {
       CHANGEWELL_PEER_HOST: '127.0.0.1',
       CHANGEWELL_PEER_PORT: '0',
     }, { program: programIn(folder) })
-    const statusOf = async (port: number, path: string): Promise<number> => (await fetch(`http://127.0.0.1:${port}${path}`)).status
-    await waitFor(async () => await statusOf(port, '/readyz') === 200, 'the node')
-    const { path } = container.readinessProbe.httpGet
-    t.strictSame([await statusOf(port, path), await statusOf(healthPort, path)], [200, 200])
+    const { path, httpHeaders: [{ name, value }] } = container.readinessProbe.httpGet
+    const probe = async (port: number) => (await fetch(`http://127.0.0.1:${port}${path}`, { headers: { [name]: value } })).status
+    await waitFor(async () => await probe(port) === 200, 'the node')
+    t.equal(await probe(healthPort), 200)
   })
 }

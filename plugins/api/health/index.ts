@@ -10,12 +10,13 @@ const Drain = Type.Object(
   { up: Type.Boolean({ description: '`false` takes the node out of service, and `true` puts it back into service.' }) },
   { additionalProperties: false, examples: [{ up: true }] })
 
-// Some load balancers add parameters of their own.
-const readyQuery = Type.Object({
-  fallback: Type.Optional(Type.Boolean({
-    description: 'Also returns 200 if the node only lacks a leader, and fewer than half of the voters are ready elsewhere. It then serves local reads and feeds. Only the discovery provider `kubernetes` knows which nodes are ready.',
+// A header, because earlier releases refuse unknown parameters, and one manifest must fit all images.
+const readyHeaders = Type.Object({
+  'changewell-fallback': Type.Optional(Type.Enum(['true', 'false'], {
+    description: '`true` also returns 200 if the node only lacks a leader, and fewer than half of the voters are ready elsewhere. The node then serves local reads and feeds. Of the built-in discovery providers, only `kubernetes` knows which nodes are ready.',
+    examples: ['true'],
   })),
-}, { additionalProperties: true })
+})
 
 const tags = ['health']
 const ok = Type.Object({ status: Type.Literal('ok') }, { examples: [{ status: 'ok' }] })
@@ -37,7 +38,7 @@ async function health (app: FastifyInstance, { version }: { version: string }): 
     },
   }, async () => ({ status: 'ok' }))
 
-  app.get<{ Querystring: Static<typeof readyQuery> }>('/readyz', {
+  app.get<{ Headers: Static<typeof readyHeaders> }>('/readyz', {
     ...quiet,
     config: { role: 'open' },
     schema: {
@@ -45,13 +46,14 @@ async function health (app: FastifyInstance, { version }: { version: string }): 
       tags,
       summary: 'Check readiness',
       description: 'Returns 200 if the node can serve requests, and 503 with the reason if it cannot. Use it as a readiness probe.',
-      querystring: readyQuery,
+      headers: readyHeaders,
       response: { 200: ok },
     },
   }, async (request) => {
     if (readiness.draining !== null) throw new Problem('DRAINING', { reason: readiness.draining })
     const reasons = readiness.reasons()
-    if (reasons.length === 0 || (request.query.fallback === true && await isFallback(app))) return { status: 'ok' }
+    const allowsFallback = request.headers['changewell-fallback'] === 'true'
+    if (reasons.length === 0 || (allowsFallback && await isFallback(app))) return { status: 'ok' }
     throw new Problem('NOT_READY', { reason: reasons.join('; ') })
   })
 

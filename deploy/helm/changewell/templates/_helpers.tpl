@@ -58,12 +58,6 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- printf "%s:%s" .Values.image.repository (include "changewell.string" (default .Chart.AppVersion .Values.image.tag)) -}}
 {{- end -}}
 
-{{/* Nodes before 0.5 reject the parameter. A tag that is not a known release may be such a node. */}}
-{{- define "changewell.readinessPath" -}}
-{{- $release := include "changewell.string" (default .Chart.AppVersion .Values.image.tag) | regexFind "^v?[0-9]+\\.[0-9]+\\.[0-9]+" -}}
-/readyz{{ if semverCompare (printf ">=0.5 <=%s" .Chart.AppVersion) (default "0.0.0" $release) }}?fallback=true{{ end }}
-{{- end -}}
-
 {{/* Pod settings that nodes and backups share. */}}
 {{- define "changewell.pod" -}}
 # Service links would set variables such as CHANGEWELL_PORT, which Changewell reads as settings.

@@ -165,10 +165,11 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # With fallback, the Service still answers local reads while the cluster has no majority.
+          # With the header, the Service still answers local reads while the cluster has no majority.
           readinessProbe:
             httpGet:
-              path: {{ include "changewell.readinessPath" . }}
+              path: /readyz
+              httpHeaders: [{ name: Changewell-Fallback, value: "true" }]
               port: {{ $health }}
             periodSeconds: 5
             timeoutSeconds: 5
