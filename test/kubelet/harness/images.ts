@@ -95,7 +95,10 @@ async function save (image: string, name: string): Promise<void> {
 function buildah (...args: string[]): Promise<string> {
   const storage = join(realpathSync(cache), 'images')
   const options = ['--root', storage, '--runroot', `${storage}-run`, '--storage-driver', 'overlay']
-  // No option moves the cache that buildah keeps in /var/lib/containers.
-  const script = 'mount -t tmpfs tmpfs /var/lib && exec buildah "$@"'
-  return runIsolated(['sh', '-c', script, 'sh', ...options, ...args], { env: { ...process.env, TMPDIR: scratch, BUILDAH_ISOLATION: 'chroot' } })
+  // By default, buildah leaves a lock in /etc/cni. No setting moves its caches in /var.
+  const settings = join(scratch, 'containers.conf')
+  writeFileSync(settings, `[network]\nnetwork_config_dir = "${scratch}"\n`)
+  const script = 'for folder in /var/lib /var/cache /var/tmp; do mount -t tmpfs tmpfs $folder; done; exec buildah "$@"'
+  const env = { ...process.env, TMPDIR: scratch, CONTAINERS_CONF: settings, BUILDAH_ISOLATION: 'chroot' }
+  return runIsolated(['sh', '-ec', script, 'sh', ...options, ...args], { env })
 }

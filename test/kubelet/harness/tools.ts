@@ -1,5 +1,6 @@
 /* Gets the programs of the cluster. It installs nothing: Debian's packages are only unpacked. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { cache } from './layout.ts'
 import { runIsolated } from './processes.ts'
@@ -37,8 +38,10 @@ export async function cached (name: string, contents: string[], create: (at: str
 
 export async function fromCondaForge (folder: string, packages: string[]): Promise<void> {
   const root = join(cache, 'micromamba')
-  // Without these variables, micromamba also writes to the home directory.
-  const env = { ...process.env, MAMBA_ROOT_PREFIX: root, CONDA_PKGS_DIRS: join(root, 'pkgs'), XDG_CACHE_HOME: root, MAMBA_REGISTER_ENVS: 'false' }
+  // The program writes to the home directory, so it gets another one, but the settings of the caller.
+  const folders = { HOME: root, XDG_CACHE_HOME: root, MAMBA_ROOT_PREFIX: root, CONDA_PKGS_DIRS: join(root, 'pkgs') }
+  const settings = ['.mambarc', '.condarc'].map((name) => join(homedir(), name)).find(existsSync)
+  const env = { CONDARC: settings, ...process.env, ...folders }
   const options = ['--yes', '--quiet', '--prefix', folder, '--override-channels', '--channel', 'conda-forge']
   await runIsolated(['micromamba', 'create', ...options, ...packages], { env })
 }
