@@ -1,5 +1,6 @@
 import { test, type Test } from 'tap'
 import { until } from '../support/commands.ts'
+import { restartsOf } from '../support/namespace.ts'
 import { withRequests } from '../support/traffic.ts'
 import { collection, Web, webUrl } from '../support/web.ts'
 
@@ -31,6 +32,11 @@ const replacePods = () => web.kubectl('rollout', 'restart', 'deployment/web')
 for (const fault of ['crash', 'late-crash', 'leak', 'unready', 'hang']) {
   test(`aborts the rollout of a bad value: ${fault}`, async (t) => {
     await assertRollout(t, 'FAULT', fault, 'aborted')
+    // The kubelet doubles its pause after each crash of a pod, which would slow down the next case.
+    for (const pod of await web.pods()) {
+      if (restartsOf(pod) > 0) await web.kubectl('delete', 'pod', pod.metadata.name)
+    }
+    await web.untilAllGreet(greeting)
   })
 }
 

@@ -65,6 +65,7 @@ function manifests (): object[] {
   const objects = parseAllDocuments(read('deploy/delivery/run-deployment.yaml')).map((document) => document.toJS())
   const find = (wanted: string) => objects.find(({ kind }) => kind === wanted)
   find('ConfigMap').data['server.mjs'] = read('test/kubelet/support/web-server.mjs')
-  find('Deployment').spec.template.spec.containers[0].resources = { requests: { memory: '100Mi' }, limits: { memory: '400Mi' } }
+  const [container] = find('Deployment').spec.template.spec.containers
+  container.resources = { requests: { cpu: '100m', memory: '100Mi' }, limits: { memory: '400Mi' } }
   return objects
 }
