@@ -1,6 +1,6 @@
 /* Builds the images from the unchanged Dockerfiles. Debian 12 with Node.js 24 stands in for their base images. */
 import { copyFileSync, existsSync, mkdirSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { rootCertificates } from 'node:tls'
 import { project } from '../../support/project.ts'
 import { cache, checkoutId, images, state } from './layout.ts'
@@ -9,6 +9,7 @@ import { cached, catatonit, fromCondaForge } from './tools.ts'
 
 const scratch = join(state, 'build')
 const dockerfiles = join(project, 'deploy/docker')
+const nginxDockerfile = join(project, 'test/kubelet/harness/nginx.Dockerfile')
 
 /** Saves the images in `state/images`, and the command `changewell` in `state/bin`. */
 export async function buildImages (): Promise<void> {
@@ -27,6 +28,7 @@ export async function buildImages (): Promise<void> {
 
   await copyCommand(node)
   await save(await build('sidecar', 'sidecar.Dockerfile', join(state, 'bin'), []), images.sidecar)
+  await save(await build('nginx', nginxDockerfile, join(state, 'bin'), await npmMounts()), images.nginx)
   await save('pause', images.pause)
 
   // Removes the layers of earlier sources, and the containers of interrupted builds.
@@ -76,7 +78,7 @@ async function npmMounts (): Promise<string[]> {
 /** Returns the name of the image in the cache. */
 async function build (name: string, dockerfile: string, context: string, options: string[]): Promise<string> {
   const tag = `changewell-${name}:${checkoutId}`
-  await buildah('build', '--layers', '--pull-never', '--format=docker', '--file', join(dockerfiles, dockerfile), '--tag', tag, ...options, context)
+  await buildah('build', '--layers', '--pull-never', '--format=docker', '--file', resolve(dockerfiles, dockerfile), '--tag', tag, ...options, context)
   return tag
 }
 

@@ -28,5 +28,6 @@ const { version } = JSON.parse(readFileSync(join(project, 'package.json'), 'utf8
 export const images = {
   node: `changewell:${version}`,
   sidecar: `changewell-sidecar:${version}`,
+  nginx: 'nginx:1',
   pause: 'pause:1',
 }
