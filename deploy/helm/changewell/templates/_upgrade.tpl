@@ -21,13 +21,13 @@ WARNING: Going from {{ $before }} pods to {{ $after }} loses the majority, unles
 members, remove them before the upgrade. If the upgrade has already run, first return to --set replicas={{ $before }}
 {{- else }}
 
-Going from {{ $before }} pods to {{ $after }} keeps the majority. If the other pods are still members, remove them, because they count as
-failed nodes:
+Going from {{ $before }} pods to {{ $after }} keeps the majority of the pods. If the others are still members, remove them, because they count
+as failed nodes:
 {{- end }}
 
   {{ $kubectl }} exec {{ $name }}-0 -- node /changewell/dist/app/main.js member remove {{ join " " $pods }} --url {{ .url }}
 
-After the removal and the upgrade, delete their volume claims:
+With authentication, put `env CHANGEWELL_TOKEN=...` before `node`. After the removal and the upgrade, delete the volume claims:
 
   {{ $kubectl }} delete pvc{{ range $pods }} data-{{ . }}{{ end }}
 
