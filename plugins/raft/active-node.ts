@@ -84,6 +84,7 @@ export class ActiveNode {
       nodeId,
       replacement,
       drains: this.drains,
+      isConnected,
       onChange: (changes: readonly MemberChange[]) => logger.info({ changes }, 'changing raft configuration'),
     })
     this.#peerLocator = new PeerLocator({ ...options, onAddressChange: onPeersChange })

@@ -11,6 +11,8 @@ export interface ReconcilerOptions {
   nodeId: NodeId
   replacement: Pick<Replacement, 'isSettled'>
   drains: Pick<Drains, 'isOver'>
+  /** Returns true if this node has a connection to a peer. */
+  isConnected: (id: NodeId) => boolean
   /** Called before a configuration change is proposed. */
   onChange: (changes: readonly MemberChange[]) => void
 }
@@ -25,11 +27,23 @@ const intervalMs = 100
  * @returns the timer, which the caller must clear
  */
 export function startReconciler (options: ReconcilerOptions): NodeJS.Timeout {
-  const { database, runtime, nodeId, replacement, drains, onChange } = options
+  const { database, runtime, nodeId, replacement, drains, isConnected, onChange } = options
   const rounds = new CatchUpRounds()
 
+  const isReachable = ({ id }: NodeRecord): boolean => id === nodeId || isConnected(id)
+
+  /** A voter can fail between the request for a change and the change, such as during a drain. */
+  function isVoteNeeded (node: NodeRecord): boolean {
+    if (!isVoter(runtime.configuration, node.id) || !isReachable(node)) return false
+    const staying = [...database.nodes.values()].filter(({ role, state }) => role === 'voter' && state === 'voter')
+    return staying.filter(isReachable).length <= staying.length / 2
+  }
+
   function isDue (node: NodeRecord, { type }: MemberChange): boolean {
-    if (type === 'remove') return drains.isOver(node.id)
+    if (type === 'remove') return drains.isOver(node.id) && !isVoteNeeded(node)
+    if (type === 'learner' && isVoteNeeded(node)) return false
+    // A node can fail after its catch-up, while the leader checks its predecessors.
+    if (type === 'voter' && !isReachable(node)) return false
     const getsFirstRole = node.role === 'voter' ? type === 'voter' : node.state === 'joining'
     return !getsFirstRole || replacement.isSettled(node)
   }
