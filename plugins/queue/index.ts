@@ -31,6 +31,7 @@ async function queuePlugin (app: FastifyInstance): Promise<void> {
     bytesMax: config.queueBytesMax,
     seconds: config.queueSeconds,
     idempotencySeconds: config.idempotencySeconds,
+    writeTimeoutSeconds: config.writeTimeoutSeconds,
     log: app.log,
     onDone,
   })

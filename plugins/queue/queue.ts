@@ -21,7 +21,7 @@ export interface QueuedWrite {
 
 export interface QueueOptions {
   file: QueueFile
-  raft: Pick<FastifyInstance['raft'], 'propose' | 'receipts' | 'refusalOf'>
+  raft: Pick<FastifyInstance['raft'], 'propose' | 'receipts' | 'refusalOf' | 'isLeaving' | 'isRemoved'>
   database: Pick<FastifyInstance['database'], 'timestamp' | 'access'>
   /** Resolves to the reason why the author of a write cannot write anymore, or null. */
   authorProblem: (draft: WriteDraft) => Promise<Problem | null>
@@ -31,6 +31,8 @@ export interface QueueOptions {
   seconds: number
   /** Retention time of idempotency keys. */
   idempotencySeconds: number
+  /** Time for which a leaving node tries to send a new write before it responds. */
+  writeTimeoutSeconds: number
   log: FastifyInstance['log']
   /** Called when a write leaves the queue, with the time that it spent there. */
   onDone: (result: Result, seconds: number) => void
@@ -48,6 +50,8 @@ interface Item extends QueuedWrite {
 
 /** Delay before a write is sent again. This delay does not include the wait for a leader. */
 const retryMs = 200
+
+const sentPollMs = 10
 
 /** Minimum interval between `forget` commands, because each command adds an entry to the Raft log of every node. */
 const expireIntervalMs = 2000
@@ -98,10 +102,11 @@ export class Queue {
   }
 
   /**
-   * Adds a write to the queue. Resolves to the receipt of the write when the write is on disk.
+   * Adds a write to the queue. Resolves to the receipt of the write when the write is on disk. A node that
+   * leaves its cluster first sends the write, because its removal ends the sending for good.
    *
-   * @throws Problem QUEUE_FULL; OUTCOME_UNKNOWN if the disk failed and may have stored the write; or the reason why
-   * this node accepts no writes
+   * @throws Problem QUEUE_FULL; OUTCOME_UNKNOWN if the disk failed and may have stored the write, or if a leaving node
+   * cannot send it; or the reason why this node accepts no writes
    */
   async add (draft: WriteDraft, { onTimed, ...origin }: Origin): Promise<string> {
     const startedAt = performance.now()
@@ -133,6 +138,7 @@ export class Queue {
     onTimed?.({ queue: Math.round((performance.now() - startedAt) * 1000) / 1000 })
     this.#push(number, bytes.length, write)
     this.start()
+    if (raft.isLeaving || raft.isRemoved) await this.#waitUntilSent(number, text)
     return text
   }
 
@@ -140,6 +146,17 @@ export class Queue {
   async close (): Promise<void> {
     this.#closing.abort()
     await this.#options.file.close()
+  }
+
+  async #waitUntilSent (number: number, receipt: string): Promise<void> {
+    const { raft, writeTimeoutSeconds } = this.#options
+    const end = performance.now() + writeTimeoutSeconds * 1000
+    while ((this.#items[0]?.number ?? Infinity) <= number) {
+      if (raft.isRemoved || performance.now() >= end) {
+        throw new Problem('OUTCOME_UNKNOWN', { reason: 'the node is leaving the cluster, and has not sent the write', receipt })
+      }
+      await delay(sentPollMs)
+    }
   }
 
   #assertSpace (owner: string, bytes: number): void {

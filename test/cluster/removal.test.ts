@@ -85,3 +85,29 @@ t.test('keeps a voter that the majority needs, and lets a node confirm its own r
   }, 'a short wait ends the drain')
   t.strictSame((await leader.view()).members.map(({ id }) => id), [leader.id])
 })
+
+t.test('keeps the majority and the queued writes if a voter fails during a drain', async (t) => {
+  const cluster = await Cluster.start(t, 3, { CHANGEWELL_DRAIN_SECONDS: '3600', CHANGEWELL_WRITE_TIMEOUT_SECONDS: '2' })
+  const leader = await cluster.leader()
+  const [lost, leaving] = await cluster.followers() as [ClusterNode, ClusterNode]
+  await createCollection(leader)
+  const remove = ({ id }: ClusterNode, wait: number) => leader.call('DELETE', `/cluster/members/${id}?wait=${wait}`)
+  const enqueue = (data: string) => leaving.put('k?ack=queue', data)
+  await remove(leaving, 0)
+  await waitFor(async () => (await leaving.get('/readyz')).body.code === 'DRAINING', 'the drain')
+  matches(t, await enqueue('sent'), { status: 202 })
+  matches(t, await leaving.get('/queue'), { body: { writes: 0 } }, 'a confirmed write has left the node')
+
+  await lost.kill()
+  await waitFor(async () => (await leader.get(`/cluster/members/${lost.id}`)).body.reachable === false, 'the lost connection')
+  matches(t, await remove(leaving, 1), { status: 202, body: { state: 'leaving' } }, 'the node keeps its vote after the drain')
+  matches(t, await leader.put('k', 1), { status: 200 })
+
+  await leader.kill()
+  matches(t, await enqueue('stuck'), { body: { code: 'OUTCOME_UNKNOWN', receipt: /./ } }, 'the removal could lose this write')
+  await leader.start()
+  await leader.set('k', 2)
+  matches(t, await remove(lost, 60), { status: 204 })
+  await remove(leaving, 5)
+  await waitFor(async () => (await leader.view()).members.length === 1, 'both removals')
+})
