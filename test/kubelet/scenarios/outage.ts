@@ -1,5 +1,6 @@
 import { test } from 'tap'
-import { run, until } from '../support/commands.ts'
+import { nodeName } from '../harness/layout.ts'
+import { kubectl, run, until } from '../support/commands.ts'
 import { leaderOf, untilServedBy } from '../support/members.ts'
 import { isReady, restartsOf } from '../support/namespace.ts'
 import { send } from '../support/send.ts'
@@ -32,11 +33,12 @@ test('keeps programs running and answers local reads without a majority', async 
     await store.kubectl('scale', 'statefulset/changewell', '--replicas=1')
     await store.kubectl('wait', 'pod/changewell-1', 'pod/changewell-2', '--for=delete', '--timeout=2m')
     await until(() => send(`http://${podIP}:9000/readyz`).then(() => false, () => true), 'the survivor to notice the outage')
-    // The kubelet probes several times while these requests wait for a leader.
-    for (let count = 0; count < 3; count++) await t.rejects(store.request('GET', greetingPath), /^503/, 'refuses a linearizable read')
+    const before = await passedProbes('changewell-0')
+    await until(async () => await passedProbes('changewell-0') >= before + 2, 'the survivor to pass its probes', 90)
   })
   t.strictSame(failures, [], 'the programs fail no request')
   await untilServedBy(store, ['changewell-0'])
+  await t.rejects(store.request('GET', greetingPath), /^503/, 'refuses a linearizable read')
   t.equal((await store.request('GET', `${greetingPath}?consistency=local`)).data, 'welcome')
 })
 
@@ -58,3 +60,10 @@ test('delivers writes again when the majority returns', async (t) => {
   await store.changewell('put', '--text', collection, 'GREETING', 'again')
   await t.resolves(web.untilAllGreet('again'))
 })
+
+/** Returns how often a pod of the store has passed its readiness probe. */
+async function passedProbes (pod: string): Promise<number> {
+  const metrics = await kubectl('get', '--raw', `/api/v1/nodes/${nodeName}/proxy/metrics/probes`)
+  const { uid } = (await store.get('pod', pod)).metadata
+  return Number(new RegExp(`^prober_probe_total.*"${uid}",probe_type="Readiness",result="successful"} (\\d+)$`, 'm').exec(metrics)![1])
+}
