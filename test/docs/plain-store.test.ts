@@ -110,4 +110,5 @@ test('the commands of the page run a cluster that survives its leader', { skip: 
   serve(restart, 0)
   await check(wait)
   t.match(await run('curl $tls "https://10.0.0.1:9000/$key?consistency=local"'), '"data":{"rate":20}')
+  t.match(await run(blocksOf('Check the cluster')[0]!), /\tnode-1\thttps:\/\/10\.0\.0\.1:9000\tvoter\t/)
 })
