@@ -58,6 +58,9 @@ spec:
             # A rollout aborts if the program does not become ready with its values.
             - --ready=http://127.0.0.1:8080/
             - --ready-timeout=20s
+            # Takes the pod out of its Service before each restart of the program.
+            - --mark-ready
+            - /cache/ready
             - --
             - node
             - /app/server.mjs
@@ -68,10 +71,11 @@ spec:
             tcpSocket: { port: 8080 }
             periodSeconds: 2
             failureThreshold: 150
-          # Each change restarts the program, so this probe must notice a closed port quickly.
+          # This probe must fail within the five seconds of --drain.
           readinessProbe:
-            httpGet: { path: /, port: 8080 }
-            periodSeconds: 1
+            exec: { command: [test, -e, /cache/ready] }
+            periodSeconds: 2
+            timeoutSeconds: 5
             failureThreshold: 1
           # Allows more time than --ready-timeout, so that run rejects bad values before the kubelet stops it.
           livenessProbe:

@@ -1,5 +1,5 @@
 import { once } from 'node:events'
-import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
@@ -174,4 +174,49 @@ t.test('refuses a probe that cannot work, without printing its password', async 
     const { code, stderr } = await site.run(['run', config, ...options, '--', 'true'])
     t.strictSame([code, stderr.includes(text), stderr.includes('hunter2')], [2, true, false], options.join(' '))
   }
+})
+
+t.test('keeps a file while the program is ready, and deletes it before a restart', async (t) => {
+  const site = await Site.start(t)
+  const mark = join(site.folder, 'mark')
+  touch(site, 'mark')
+  await site.write({ A: 'first' })
+  const script = 'trap "echo stopping; exit" TERM; echo $A; while :; do sleep 0.1; done'
+  const command = site.start(['run', config, ...probe, '--mark-ready', mark, '--drain', '1h', '--', 'sh', '-c', script])
+  await command.waitForOutput(/first/)
+  t.equal(existsSync(mark), false, 'deletes the file of a killed process')
+
+  const second = await site.write({ A: 'second' })
+  await t.resolves(command.waitForOutput(/second/), 'does not drain a program that is not ready')
+  touch(site, 'second')
+  await site.settled(second)
+  t.equal(existsSync(mark), true)
+
+  await site.write({ A: 'third' })
+  await waitFor(() => !existsSync(mark), 'the deletion')
+  await listed(site, 'starting')
+  t.equal(await command.waitForOutput(/second/), 'first\nstopping\nsecond\n', 'the program keeps running')
+  command.child.kill('SIGTERM')
+  matches(t, await command.ended, { stdout: 'first\nstopping\nsecond\nstopping\n' }, 'a signal ends the drain')
+})
+
+t.test('restarts the program after the drain, and refuses a file with data', async (t) => {
+  const site = await Site.start(t)
+  const mark = join(site.folder, 'mark')
+  for (const name of ['old', 'new']) touch(site, name)
+  const revision = await site.write({ A: 'old' })
+  site.start(['run', config, ...probe, '--mark-ready', mark, '--drain', '1s', ...service])
+  await site.settled(revision)
+  matches(t, await site.settled(await site.write({ A: 'new' })), { state: 'current', readiness: { state: 'ready' } })
+  t.equal(existsSync(mark), true)
+
+  const data = join(site.folder, 'data')
+  writeFileSync(data, 'text')
+  const cases: Array<[string[], RegExp]> = [
+    [[...probe, '--mark-ready', data], /would delete/],
+    [[...probe, '--mark-ready', join(site.folder, 'missing/mark')], /writable folder/],
+    [['--mark-ready', mark], /needs a probe/],
+    [[...probe, '--drain', '1s'], /Add --mark-ready/],
+  ]
+  for (const [options, stderr] of cases) matches(t, await site.run(['run', config, ...options, ...service]), { code: 2, stderr })
 })

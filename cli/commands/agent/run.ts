@@ -18,7 +18,8 @@ import { forwardSignals } from '../../processes/forward-signals.ts'
 import { exitLike, Program, type Exit } from '../../processes/program.ts'
 import { LastEnd } from './last-end.ts'
 import type { Outcome } from './outcomes.ts'
-import { addProbeOptions } from './probe-options.ts'
+import { addProbeOptions, hasProbe } from './probe-options.ts'
+import { assertMarkable } from './ready-mark.ts'
 import { runJob } from './run-job.ts'
 import { causeOf, Service } from './service.ts'
 import { addSubscriptionOptions, ringChoiceOf, Subscription, type SubscriptionOptions } from './subscription.ts'
@@ -59,6 +60,10 @@ export default function runCommand (command: Command): void {
     .addOption(durationOption('--start-time <duration>', 'Values are confirmed when the program has run this long, and its probe has passed. If it fails sooner, it returns to the previous values.').default(1, '1s'))
     .addOption(durationOption('--trial-time <duration>', 'If the program fails this soon with new values, its next start gets the previous values').default(600, '10m'))
     .addOption(durationOption('--stop-timeout <duration>', 'Time between SIGTERM and SIGKILL in a restart').default(10, '10s'))
+    .addOption(new Option('--mark-ready <file>', 'Keep this empty file while the probe passes, for the readiness probe of a pod. Needs --ready or --ready-exec.')
+      .conflicts(['once', 'job', 'signal']))
+    .addOption(durationOption('--drain <duration>', 'Time between the deletion of the file of --mark-ready and a restart').default(5, '5s'))
+    .hook('preAction', assertMark)
   addWithholdOption(command)
   addSubscriptionOptions(command, 'the name of the program')
     .action(run)
@@ -72,6 +77,16 @@ Examples:
   changewell run acme/production/env --rings canary=5,early=25 -- python app.py
   changewell run acme/production/env --job -- ./nightly-report.sh
   changewell run acme/production/env --once -- ./migrate.sh`)
+}
+
+function assertMark (command: Command): void {
+  const options = command.opts<Options>()
+  if (options.markReady === undefined) {
+    if (command.getOptionValueSource('drain') === 'cli') throw new ExplainedError('--drain needs a file. Add --mark-ready.', 2)
+    return
+  }
+  if (!hasProbe(options)) throw new ExplainedError('--mark-ready needs a probe. Add --ready or --ready-exec.', 2)
+  assertMarkable(options.markReady)
 }
 
 function parseSignal (text: string): NodeJS.Signals {

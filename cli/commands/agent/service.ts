@@ -8,6 +8,7 @@ import { Program, type Exit } from '../../processes/program.ts'
 import { errorLine } from './error-line.ts'
 import { hasProbe, type ProbeOptions } from './probe-options.ts'
 import { ProgramProbe } from './program-probe.ts'
+import { ReadyMark } from './ready-mark.ts'
 import { StopRequests } from './stop-requests.ts'
 import type { Subscription } from './subscription.ts'
 import { secretsOf, type OpenedValues } from './variables.ts'
@@ -16,7 +17,9 @@ import { withoutSecrets } from './without-secrets.ts'
 export interface ServiceOptions extends ProbeOptions {
   signal?: NodeJS.Signals
   reportOutput?: true
-  /** In seconds, like `startTime`. */
+  markReady?: string
+  /** In seconds, like the next two. */
+  drain: number
   stopTimeout: number
   startTime: number
 }
@@ -44,6 +47,7 @@ export class Service {
   readonly #words: string[]
   readonly #options: ServiceOptions
   readonly #probe: ProgramProbe | undefined
+  readonly #mark: ReadyMark | undefined
   #program: Program | undefined
   #output: CapturedOutput | undefined
   #secrets: string[] = []
@@ -60,6 +64,7 @@ export class Service {
     this.#words = words
     this.#options = options
     this.stops = new StopRequests({ ...options, onSlowStop: () => void subscription.close('request') })
+    if (options.markReady !== undefined) this.#mark = new ReadyMark(options.markReady)
     if (!hasProbe(options)) return
     this.#probe = new ProgramProbe(options, {
       onUpdate: (readiness) => this.#report(readiness),
@@ -123,8 +128,9 @@ export class Service {
   async stopForRestart (cause = 'the values have changed'): Promise<boolean> {
     if (!this.isRunning || this.stops.isStopping) return false
     stderr.write(`changewell: ${cause}, restarting ${this.name}\n`)
+    const drainSeconds = this.#mark?.isSet === true ? this.#options.drain : 0
     this.#probe?.pause()
-    return await this.stops.stopForRestart()
+    return await this.stops.stopForRestart(drainSeconds)
   }
 
   /** Waits for the next event. Only `exited` can come while the program is stopping. */
@@ -147,6 +153,7 @@ export class Service {
     await this.#program!.exited
     clearTimeout(this.#startTimer)
     this.#probe?.stop()
+    this.#mark?.set(false)
     return await this.stops.end()
   }
 
@@ -184,6 +191,7 @@ export class Service {
 
   #report (readiness: Readiness): void {
     this.#wake()
+    this.#mark?.set(readiness.state === 'ready')
     // A program fails its probe on purpose while it finishes its requests.
     if (this.stops.isStopping) return
     const { state, reason } = readiness

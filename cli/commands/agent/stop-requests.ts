@@ -9,6 +9,8 @@ const signalDelayMs = 50
 /** A service manager kills this process too if the program takes too long. Docker waits for ten seconds. */
 const goodbyeMs = 8000
 
+const drainPollMs = 50
+
 const requests: NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGQUIT', 'SIGHUP']
 
 export interface StopOptions {
@@ -53,9 +55,17 @@ export class StopRequests {
     this.#program!.signal(signal)
   }
 
-  /** Stops the program. Returns false if a signal has asked for a stop in the meantime. */
-  async stopForRestart (): Promise<boolean> {
+  /**
+   * Stops the program. Returns false if a signal has asked for a stop in the meantime.
+   *
+   * @param drainSeconds time for which the program first keeps serving
+   */
+  async stopForRestart (drainSeconds: number): Promise<boolean> {
     const before = this.#stoppingUntil
+    const end = performance.now() + drainSeconds * 1000
+    while (performance.now() < end && this.#program!.isRunning) await sleep(drainPollMs)
+    // The program has got SIGTERM from outside, and a second one makes many programs exit at once.
+    if (this.#stoppingUntil === Infinity) return false
     await this.#program!.stop(this.#options.stopTimeout)
     if (this.#stoppingUntil !== before) this.#stoppingUntil = Infinity
     return !this.isStopping
