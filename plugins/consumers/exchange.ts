@@ -6,7 +6,8 @@ import type { Deltas, Rosters, Versions } from './rosters.ts'
 import { processKeyOf, type Roster } from './sighting.ts'
 
 export interface ExchangeContext {
-  nodeId: string
+  /** The id changes if the node has lost its data, and learns this while it joins. */
+  nodeId: () => string
   reports: Reports
   rosters: Rosters
   /** The names of the members, by their ids. */
@@ -60,14 +61,16 @@ export class Exchange {
 
   /** @param lacksPast the node has started with data, but without the rosters of its earlier runs */
   constructor (context: ExchangeContext, lacksPast: boolean) {
-    const { rosters, nodeId: node, now } = context
+    const { rosters, now } = context
+    const node = context.nodeId()
     const bornAt = Math.max(now(), ...rosters.all.filter((each) => each.node === node).map((each) => each.bornAt + 1))
     this.#context = context
     this.recorder = new Recorder(rosters, { id: randomUUID(), node, bornAt, lacksPast }, now)
   }
 
   answer (query: Query | number): Answer | OldAnswer {
-    const { reports, rosters } = this.#context
+    const { reports, rosters, nodeId } = this.#context
+    this.recorder.roster.node = nodeId()
     if (typeof query === 'number') return { reports: reports.list(query), incompleteMs: this.#ownReturnMs(query), gaps: reports.gaps(query) }
     const { versions, tenant, wants } = query
     this.recorder.sweep()
@@ -84,7 +87,7 @@ export class Exchange {
   /** Asks some nodes, by default all. Those that are not asked count as not responding. */
   async census (tenant: number, wants: Query['wants'], nodes?: string[]): Promise<Census> {
     const { members, nodeId, rosters, now } = this.#context
-    const names = new Map([[nodeId, ''], ...members()])
+    const names = new Map([[nodeId(), ''], ...members()])
     const answers = await Promise.all((nodes ?? [...names.keys()]).map(async (node) => ({
       node, name: names.get(node) || node, answer: await this.#pull(node, tenant, wants).catch(() => null),
     })))
@@ -117,7 +120,7 @@ export class Exchange {
     for (;;) {
       const answer = await ask(node, { versions: rosters.versions, tenant, wants }) as Answer | OldAnswer
       if (!('deltas' in answer)) return await this.#pullOld(node, tenant)
-      const offsetMs = node === this.#context.nodeId ? 0 : now() - answer.now
+      const offsetMs = node === this.#context.nodeId() ? 0 : now() - answer.now
       rosters.merge(answer.deltas, offsetMs)
       if (!answer.hasMore) return { ...answer, offsetMs }
     }
@@ -153,7 +156,7 @@ export class Exchange {
     const responding = rosters.all.filter((each) => rosters.closedAt(each) === undefined && each.heardAt > now() - 3000)
     const missing = new Attendance(rosters, new Set([...responding, this.recorder.roster]), () => true, now())
       .missing((tenants) => tenant === 0 || tenants.includes(tenant))
-    const own = missing.filter(({ missingWith }) => missingWith.node === nodeId)
+    const own = missing.filter(({ missingWith }) => missingWith.node === nodeId())
     const blindMs = this.blindMsOf(this.recorder.roster)
     return own.reduce((longest, { awaitedUntil }) => Math.max(longest, awaitedUntil - now()), blindMs)
   }

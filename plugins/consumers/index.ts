@@ -47,10 +47,10 @@ const membersPerSecond = 20
 /** Knows which programs have applied which revision. See docs/internals/consumers.md. */
 async function consumers (app: FastifyInstance): Promise<void> {
   const { config, database, feed: { tail }, raft } = app
-  const { nodeId } = raft.status
+  const nodeId = (): string => raft.nodeId
   const now = (): number => performance.timeOrigin + performance.now()
   const members = (): Map<string, string> => new Map(raft.members.map(({ id, name }) => [id, name ?? '']))
-  const isMember = (node: string): boolean => node === nodeId || raft.members.some(({ id }) => id === node)
+  const isMember = (node: string): boolean => node === nodeId() || raft.members.some(({ id }) => id === node)
   const reports = new Reports(config.consumersMax)
   const rosters = new Rosters(() => config.consumersMax * (raft.members.length + 3), now, isMember)
   rosters.onForget.push((sighting) => { if (isReporting(sighting)) reports.markIncomplete(sighting.report!) })
@@ -63,8 +63,8 @@ async function consumers (app: FastifyInstance): Promise<void> {
   /** The leader collects the rosters of all nodes, and passes them on. A leader of an older release does neither. */
   function sources (): string[] {
     const { leader } = raft.status
-    const asksAll = leader === nodeId || leader === null || database.clusterVersion < 4
-    return asksAll ? [...members().keys()].filter((id) => id !== nodeId) : [leader]
+    const asksAll = leader === nodeId() || leader === null || database.clusterVersion < 4
+    return asksAll ? [...members().keys()].filter((id) => id !== nodeId()) : [leader]
   }
 
   let ticks = 0
@@ -108,9 +108,9 @@ async function consumers (app: FastifyInstance): Promise<void> {
   })
   // The other metrics must remain available if the storage fails.
   consumerMetrics(app.metrics.registry, async () => (
-    raft.status.leader === nodeId ? inquiries.list({ tenant: 0 }).catch(() => null) : null))
+    raft.status.leader === nodeId() ? inquiries.list({ tenant: 0 }).catch(() => null) : null))
   failureMetrics(app.metrics, async () => (
-    raft.status.leader === nodeId ? inquiries.failing({ tenant: 0 }).catch(() => null) : null))
+    raft.status.leader === nodeId() ? inquiries.failing({ tenant: 0 }).catch(() => null) : null))
 }
 
 export default fp(consumers, { name: 'consumers', fastify: '5.x', dependencies: ['storage', 'raft', 'feed', 'metrics'] })

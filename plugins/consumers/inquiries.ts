@@ -29,7 +29,7 @@ export interface VerdictQuery extends Scope, JudgedWrite, Rules {
 interface InquiryContext {
   exchange: Exchange
   reading: Omit<ReadingContext, 'budget'>
-  nodeId: string
+  nodeId: () => string
   members: () => Map<string, string>
   now: () => number
   /** Returns the time of a write on the clock `now`. */
@@ -85,7 +85,7 @@ export class Inquiries {
   async judge (query: VerdictQuery): Promise<Verdict> {
     const { exchange, reading, nodeId, now, timeOf } = this.#context
     const writtenAt = timeOf(query)
-    const census = await exchange.census(query.tenant, 'progress', query.isLocal ? [nodeId] : undefined)
+    const census = await exchange.census(query.tenant, 'progress', query.isLocal ? [nodeId()] : undefined)
     const time = now()
     const presences = await census.attendance.list(selectorOf(query))
     const processes = await processesOf(presences, reading, query, writtenAt)

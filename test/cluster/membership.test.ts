@@ -107,6 +107,9 @@ t.test('never reuses the id of a removed node, and assigns a new id to a node th
   matches(t, await leader.call('POST', '/cluster/members?wait=0', { id: old, peerAddress: 'a:1', apiAddress: 'a:2' }), {
     status: 410, body: { code: 'NODE_REMOVED' },
   })
+  await waitFor(async () => (await leader.call('PUT', '/cluster/leader', { id })).status === 200, 'a transfer')
+  const metrics = await (await fetch(`${lost!.url}/metrics`)).text()
+  t.match(metrics, /^changewell_consumers\{state="current"\} 0$/m, 'the node watches the consumers with its new id')
   await clients.waitForWrites(10)
   await clients.stopAndCheck(t)
 })

@@ -160,9 +160,9 @@ test('has no complete list that lacks a process which returns during the census'
     exchange.recorder.report(report, '', () => true)
     throw new Error('timeout')
   }
-  const exchange = new Exchange({ nodeId: 'b', reports, rosters, members, ask, now }, false)
+  const exchange = new Exchange({ nodeId: () => 'b', reports, rosters, members, ask, now }, false)
   const reading = { database: app.database, tail: app.feed.tail, limits: app.config }
-  const inquiries = new Inquiries({ exchange, members, nodeId: 'b', now, timeOf: now, reading })
+  const inquiries = new Inquiries({ exchange, members, nodeId: () => 'b', now, timeOf: now, reading })
   matches(t, await inquiries.list({ tenant: 0 }), { consumers: [], restarted: ['b'], incompleteSeconds: 1 })
   matches(t, await inquiries.list({ tenant: 0 }), { consumers: [{ name: 'web' }], restarted: [], incompleteSeconds: 0 })
 })

@@ -74,7 +74,7 @@ export class Node {
     for (const page of this.#stored) rosters.merge(page, 0)
     this.#reports = new Reports(consumersMax, now)
     this.exchange = new Exchange({
-      nodeId: this.id,
+      nodeId: () => this.id,
       reports: this.#reports,
       rosters,
       members: () => new Map(nodes.map(({ id }) => [id, id])),

@@ -182,7 +182,7 @@ export class Rollouts implements Feed {
     return new Inquiries({
       exchange: leader!.exchange!,
       reading: { database: this.#database, tail: this.#tail, limits: { pageBytesMax: 1e6, pageScanMax: 1e4 } },
-      nodeId: leader!.id,
+      nodeId: () => leader!.id,
       members: () => new Map(nodes.map(({ id }) => [id, id])),
       now,
       timeOf: ({ writtenAt }) => writtenAt,
