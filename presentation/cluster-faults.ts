@@ -48,8 +48,8 @@ export function findFaults (leader: string | null, nodes: readonly Node[]): Faul
   const isExplained = (reason: string): boolean => reason.startsWith('voters: ')
     ? unreachableIn(reason).every((id) => stopped.some((node) => node.id === id))
     : lacksLeader && reason.startsWith('raft: no leader')
-  // A member drains itself while it leaves.
-  for (const node of nodes.filter(({ state }) => state !== 'leaving')) {
+  // A member drains itself while it leaves. Without a leader, the list can be older than its removal.
+  for (const node of nodes.filter(({ state }) => state !== 'leaving' || leader === null)) {
     const reasons = node.health?.reasons.filter((reason) => !isExplained(reason)) ?? []
     faults.push(...reasons.map((reason) => reportedFault(node, reason)))
   }

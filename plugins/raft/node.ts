@@ -278,7 +278,10 @@ export class RaftNode implements Consensus {
   get members (): MemberView[] {
     const status = this.#active?.runtime.status
     const peers = new Map(this.#transport.peers().map((peer) => [peer.id, peer]))
-    return [...this.#options.database.nodes.values()].filter(({ state }) => state !== 'removed').map((node) => {
+    // The entry that removes this node may never arrive.
+    const members = [...this.#options.database.nodes.values()]
+      .filter(({ id, state }) => state !== 'removed' && !(id === this.#nodeId && this.isRemoved))
+    return members.map((node) => {
       // A new leader starts with 0 and does not know the index until the member responds.
       const matchIndex = status?.members.get(node.id)?.match || null
       return {

@@ -84,6 +84,7 @@ t.test('keeps a voter that the majority needs, and lets a node confirm its own r
     code: 0, stdout: `removed ${lost.name}\nremoved ${follower.name}\n`,
   }, 'a short wait ends the drain')
   t.strictSame((await leader.view()).members.map(({ id }) => id), [leader.id])
+  matches(t, await run(t, ['status', '--url', follower.url]), { code: 1, stdout: /not a member.*was removed/s })
 })
 
 t.test('keeps the majority and the queued writes if a voter fails during a drain', async (t) => {

@@ -114,6 +114,7 @@ test('names the step that fits the state of a member', async (t) => {
     ['a stopped node and a partition', a, [node(a, [misses(c)]), node(b, null, lost), node(c, [])], [/^Start/, /firewalls/]],
     ['a live member that leaves', a, [node(a, []), node(b, ['the node is leaving'], { state: 'leaving' })], []],
     ['a stopped member that leaves', a, [node(a, []), node(b, null, { ...lost, state: 'leaving' })], [/^Its removal has started/]],
+    ['a removed member that still lists itself', null, [node(a, []), node(b, ['raft: this node was removed'], { state: 'leaving' })], [/^Stop the node/]],
     ['a shutdown', a, [node(a, ['the node is shutting down'])], [/^Wait a moment/]],
     ['no majority', null, [node(a, [noLeader]), node(b, null, lost)], [/with its data: changewell serve$/, /recover/]],
     ['an isolated node', null, [node(a, [noLeader]), node(b, [], lost)], [/connections of this node/]],
