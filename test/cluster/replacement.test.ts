@@ -87,4 +87,9 @@ t.test('two live nodes with one name and one client address never remove each ot
   await Promise.all(cluster.nodes.map(ready))
   await b.set('k', 'healed')
   t.strictSame(await membersOf(b), votersOf(cluster.nodes), 'partitions and elections remove no member')
+
+  matches(t, await b.call('PUT', `/cluster/members/${newer.id}`, { role: 'replica' }), { status: 200 })
+  await older.kill()
+  await b.write('PUT', `/cluster/members/${newer.id}`, { role: 'voter' })
+  t.strictSame(await membersOf(b), votersOf(cluster.nodes), 'a promoted replica replaces no member')
 })

@@ -29,7 +29,8 @@ const intervalMs = 100
 export function startReconciler (options: ReconcilerOptions): NodeJS.Timeout {
   const { database, runtime, nodeId, replacement, drains, isConnected, onChange } = options
   const rounds = new CatchUpRounds()
-
+  /** The members that have had a role. In the member list, a promoted replica looks like a new voter. */
+  const established = new Set<NodeId>()
   const isReachable = ({ id }: NodeRecord): boolean => id === nodeId || isConnected(id)
 
   /** A voter can fail between the request for a change and the change, such as during a drain. */
@@ -44,11 +45,12 @@ export function startReconciler (options: ReconcilerOptions): NodeJS.Timeout {
     if (type === 'learner' && isVoteNeeded(node)) return false
     // A node can fail after its catch-up, while the leader checks its predecessors.
     if (type === 'voter' && !isReachable(node)) return false
-    const getsFirstRole = node.role === 'voter' ? type === 'voter' : node.state === 'joining'
-    return !getsFirstRole || replacement.isSettled(node)
+    const getsRole = node.role === 'voter' ? type === 'voter' : node.state === 'joining'
+    return !getsRole || established.has(node.id) || replacement.isSettled(node)
   }
 
   return setInterval(() => {
+    for (const { id, role, state } of database.nodes.values()) if (state === role) established.add(id)
     if (!runtime.isLeader) return rounds.clear()
     const { configuration, members, lastIndex, applied, transferee } = runtime.status
     if (isJoint(configuration) || transferee !== null) return
