@@ -42,7 +42,8 @@ export function findFaults (leader: string | null, nodes: readonly Node[]): Faul
   if (lacksLeader) {
     faults.push({
       problem: 'The cluster has no leader, so writes fail.',
-      solution: 'Start the stopped nodes: changewell serve. If most nodes are lost for good, run: changewell recover --help',
+      solution: 'Start the stopped nodes: changewell serve. On Kubernetes, check the pods, and undo a decrease of replicas. ' +
+        'If most nodes are lost for good, run: changewell recover --help',
     })
   }
   const isExplained = (reason: string): boolean => reason.startsWith('voters: ')
@@ -76,8 +77,12 @@ function stoppedFault (node: Node, running: readonly Node[], lacksLeader: boolea
   const remove = `changewell member remove ${id}`
   const successor = running.find((other) => takesPlaceOf(other, node))
   if (successor === undefined) {
-    return { problem, solution: `Start the node: changewell serve. If its data is lost, remove the node: ${remove}` }
+    const solution = 'Start the node or its pod. Without its data, a node needs CHANGEWELL_JOIN, but a pod joins by itself. ' +
+      `If it is gone for good, run: ${remove}`
+    return { problem, solution }
   }
+  // The leader decides about the old member when the new one has caught up.
+  if (successor.state !== successor.role) return { problem, solution: `Node ${successor.id} is joining in its place. ${checkAgain}` }
   const shared = successor.name === name ? 'name' : 'address'
   return {
     problem: `${problem} It seems to be replaced by ${successor.id}, which has the same ${shared}.`,
@@ -91,7 +96,7 @@ function takesPlaceOf (node: Node, old: Node): boolean {
 
 function reportedFault (node: Node, reason: string): Fault {
   const [, check = '', text = reason] = /^([a-z-]+): (.*)$/s.exec(reason) ?? []
-  return { problem: `Node ${node.name || node.id} reports: ${text}.`, solution: solutionOf(node, check, text) }
+  return { problem: `Node ${node.name || node.id} reports: ${text.replace(/\.$/, '')}.`, solution: solutionOf(node, check, text) }
 }
 
 function solutionOf ({ url }: Node, check: string, text: string): string {
@@ -99,6 +104,7 @@ function solutionOf ({ url }: Node, check: string, text: string): string {
     return `To put the node back into service, run: curl -X PUT --json '{"up":true}' ${url}/health`
   }
   if (text.includes('was removed')) return 'Stop the node. To see the cluster, ask a member: changewell status --url URL'
+  if (text.startsWith('waiting to join')) return 'Check CHANGEWELL_JOIN, and ask a member: changewell status --url URL'
   if (text.endsWith('an election is in progress')) return checkAgain
   if (text.startsWith('no leader')) return 'Check the connections of this node to its peers: changewell member list'
   return solutions[check] ?? checkAgain

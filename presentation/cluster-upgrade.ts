@@ -22,7 +22,8 @@ export function findUpgrade (
     clusterVersionMax: clusterVersionMax ?? (health === null ? null : health.clusterVersionMax ?? firstClusterVersion),
   }))
   const to = Math.max(clusterVersionSupported, ...members.map(({ clusterVersionMax }) => clusterVersionMax ?? 0))
-  if (to <= clusterVersion) return { clusterVersion, upgrade: null }
+  // A node that waits to join knows no cluster version yet.
+  if (to <= clusterVersion || cluster.members.length === 0) return { clusterVersion, upgrade: null }
   const waitsFor = members.filter(({ clusterVersionMax }) => (clusterVersionMax ?? 0) < to)
   return { clusterVersion, upgrade: { to, waitsFor } }
 }

@@ -1,5 +1,5 @@
 # A web service with a collection as its variables. See docs/operating/run.md.
-# In the namespace shop, the pods need this rule:
+# First create the collection acme/production/env with the key GREETING. In the namespace shop, the pods need this rule:
 #   changewell rules set user:kubernetes:system:serviceaccount:shop:web --read acme/production
 apiVersion: v1
 kind: ServiceAccount

@@ -1,5 +1,6 @@
 # nginx with its files from a collection. See docs/operating/run.md.
-# The collection needs a key such as default.conf, with a server on port 8080. In the namespace shop, the pods need this rule:
+# First create the collection acme/production/nginx with a key such as default.conf, for a server on port 8080.
+# In the namespace shop, the pods need this rule:
 #   changewell rules set user:kubernetes:system:serviceaccount:shop:nginx --read acme/production
 apiVersion: v1
 kind: ServiceAccount

@@ -1,5 +1,5 @@
 # A Job with a file that follows a collection while it runs. Requires Kubernetes 1.29. See docs/operating/run.md.
-# In the namespace shop, the pod needs this rule:
+# First create the collection acme/production/config. In the namespace shop, the pod needs this rule:
 #   changewell rules set user:kubernetes:system:serviceaccount:shop:report --read acme/production
 apiVersion: v1
 kind: ServiceAccount

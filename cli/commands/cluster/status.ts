@@ -38,7 +38,8 @@ async function run ({ url, json }: NodeOptions): Promise<void> {
   const faults = findFaults(cluster.leader, nodes)
   const faultTolerance = toleranceOf(cluster, nodes)
   const { clusterVersion, upgrade } = findUpgrade(cluster, nodes)
-  const list = await consumersOf(call)
+  // A removed node hears from no consumer.
+  const list = nodes.some(({ state }) => state === notMember) ? null : await consumersOf(call)
   const consumers = list && { counts: list.counts, faults: findConsumerFaults(list) }
   if (json) printJson({ leader: cluster.leader, nodes, faults, faultTolerance, clusterVersion, upgrade, consumers })
   else {

@@ -13,7 +13,7 @@ const Drain = Type.Object(
 // A header, because earlier releases refuse unknown parameters, and one manifest must fit all images.
 const readyHeaders = Type.Object({
   'changewell-fallback': Type.Optional(Type.Enum(['true', 'false'], {
-    description: '`true` also returns 200 if the node only lacks a leader, and fewer than half of the voters are ready elsewhere. The node then serves local reads and feeds. Of the built-in discovery providers, only `kubernetes` knows which nodes are ready.',
+    description: '`true` also returns 200 if the node only lacks a leader, and fewer than half of the voters are ready elsewhere. The node then serves local reads and feeds. This needs a discovery provider that knows the ready nodes, such as `kubernetes`.',
     examples: ['true'],
   })),
 })

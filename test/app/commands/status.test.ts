@@ -107,8 +107,10 @@ test('names the step that fits the state of a member', async (t) => {
   const noLeader = 'raft: no leader: only 1 of 3 voters are reachable'
   const lost = { reachable: false }
   const cases: [string, string | null, Node[], RegExp[]][] = [
-    ['no admin role', a, [node(a, [misses(b)]), node(b, null)], [/^Start the node.*member remove b{16}$/]],
+    ['no admin role', a, [node(a, [misses(b)]), node(b, null)], [/^Start the node.*CHANGEWELL_JOIN.*member remove b{16}$/]],
     ['the same name', a, [node(a, [misses(b)]), node(b, null, { ...lost, name: 'a' })], [/old member: .*remove b{16}$/]],
+    ['a successor that catches up', a, [node(a, []), node(b, null, lost), node(c, [], { name: 'b', state: 'catching up' })], [/joining in its place/]],
+    ['a node that waits to join', null, [node(a, ['raft: waiting to join the cluster: no node'], { state: 'not a member' })], [/CHANGEWELL_JOIN/]],
     ['the same address', a, [node(a, []), node(b, null, { ...lost, apiAddress: `${a}:1` })], [/old member: .*remove b{16}$/]],
     ['two live nodes with one name', a, [node(a, [misses(b)]), node(b, [], { ...lost, name: 'a' })], [/firewalls/]],
     ['a stopped node and a partition', a, [node(a, [misses(c)]), node(b, null, lost), node(c, [])], [/^Start/, /firewalls/]],

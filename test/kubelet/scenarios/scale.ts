@@ -9,9 +9,10 @@ import { matches } from '../../support/matches.ts'
 const store = await Installation.install('scale')
 const extraPods = ['changewell-4', 'changewell-3']
 
-async function scale (replicas: number): Promise<void> {
-  await store.upgrade({ replicas })
+async function scale (replicas: number): Promise<string> {
+  const output = await store.upgrade({ replicas })
   await store.ready()
+  return output
 }
 
 async function assertScales (t: Test, voterCount: number, action: () => Promise<unknown>): Promise<void> {
@@ -30,7 +31,7 @@ test('shrinks to three pods after one command has removed two members', async (t
   await store.changewell('member', 'lead', 'changewell-4')
   await assertScales(t, 3, async () => {
     await store.changewell('member', 'remove', ...extraPods)
-    await scale(3)
+    t.match(await scale(3), /NOTES:\nChangewell continues with 3 nodes[^\n]+\n\nGoing from 5 pods to 3 /)
   })
 })
 
