@@ -23,7 +23,7 @@ spec:
         app.kubernetes.io/instance: changewell
     spec:
       serviceAccountName: changewell
-      # Service links would set variables such as CHANGEWELL_PORT, which the node reads as settings.
+      # Images before 0.5 take the variables of a Service, such as CHANGEWELL_PORT, for settings.
       enableServiceLinks: false
       # Time for the preStop command, CHANGEWELL_SHUTDOWN_SECONDS (30), and the flush of the database.
       terminationGracePeriodSeconds: 60

@@ -60,7 +60,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 
 {{/* Pod settings that nodes and backups share. */}}
 {{- define "changewell.pod" -}}
-# Service links would set variables such as CHANGEWELL_PORT, which Changewell reads as settings.
+# Images before 0.5 take the variables of a Service, such as CHANGEWELL_PORT, for settings.
 enableServiceLinks: false
 {{- with .Values.imagePullSecrets }}
 imagePullSecrets:

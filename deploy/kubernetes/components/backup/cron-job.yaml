@@ -22,7 +22,7 @@ spec:
         spec:
           restartPolicy: Never
           automountServiceAccountToken: false
-          # Service links would set variables such as CHANGEWELL_PORT, which Changewell reads as settings.
+          # Images before 0.5 take the variables of a Service, such as CHANGEWELL_PORT, for settings.
           enableServiceLinks: false
           securityContext:
             runAsNonRoot: true
