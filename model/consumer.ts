@@ -16,6 +16,8 @@ export interface Readiness {
   state: typeof readinessStates[number]
   /** The last failure. The text comes from a reader, so escape it. */
   reason?: string
+  /** Only with `starting`: the process cannot start, and the values are not the cause. */
+  blocked?: boolean
 }
 
 /** With the last time of each event, or else -Infinity. */
@@ -50,6 +52,10 @@ export interface ConsumerReport {
   readiness?: Readiness
   /** The process does its work and ends. */
   job?: boolean
+  /** A controller reports for all instances of the program. */
+  workload?: boolean
+  /** A controller reports for an extra instance, which exists only during a trial. */
+  spare?: boolean
 }
 
 export interface Consumer extends Omit<ConsumerReport, 'trial'> {

@@ -33,6 +33,10 @@ export interface Process extends Instance {
   end?: End | undefined
   probe?: Probe | undefined
   isJob?: boolean | undefined
+  /** A controller reports for all instances of the program. */
+  isWorkload?: boolean | undefined
+  /** A controller reports for an extra instance, which exists only during a trial. */
+  isSpare?: boolean | undefined
   /**
    * `doubt`: it rejects a state that has this write and another new one. `superseded`: it had the values, until a later
    * write replaced one. `skipped`: it has gone on to that write without them.

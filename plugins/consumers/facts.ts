@@ -71,6 +71,7 @@ export async function processesOf (
         // The rollout of a trial judges the readiness with it.
         probe: hadTrial ? undefined : probe,
         isJob: report.job,
+        isWorkload: report.workload,
         values,
         wasUnwell,
         isOutdated: hasCrashed && (hadTrial || (since < until && await survey.lacksChangeBefore(report, Infinity))),

@@ -57,6 +57,8 @@ export async function membersOf (presences: Presence[], context: Omit<ReadingCon
         end,
         probe: presence.probe,
         isJob: report.job,
+        isWorkload: report.workload,
+        isSpare: report.spare,
         values: 'applied',
         wasUnwell: rejectsCommitted || readiness === 'unready' || (lacking?.timestamp ?? Infinity) < stuckBefore,
         revision,

@@ -204,7 +204,8 @@ function isSameApartFromRevision (a: Report, b: Report): boolean {
   if (a.rejected !== undefined || b.rejected !== undefined) {
     if (a.revision !== b.revision || a.rejected?.revision !== b.rejected?.revision) return false
   }
-  if (a.readiness?.state !== b.readiness?.state || a.job !== b.job) return false
+  if (a.job !== b.job || a.workload !== b.workload || a.spare !== b.spare) return false
+  if (a.readiness?.state !== b.readiness?.state || a.readiness?.blocked !== b.readiness?.blocked) return false
   if (a.readiness?.reason !== b.readiness?.reason || a.rejected?.reason !== b.rejected?.reason) return false
   return a.trial === b.trial && a.rejected?.trial === b.rejected?.trial && a.name === b.name &&
     a.instance === b.instance && a.inherit === b.inherit && a.collections?.join('/') === b.collections?.join('/')

@@ -107,6 +107,8 @@ function consumerOf (report: AgedReport, tenant: TenantNode, progress: Progress,
     inherit,
     ...(report.readiness !== undefined && { readiness: report.readiness }),
     ...(report.job === true && { job: true }),
+    ...(report.workload === true && { workload: true }),
+    ...(report.spare === true && { spare: true }),
     ...(revoked ? { revoked } : rejected !== undefined && { rejected }),
     ...marks,
   }

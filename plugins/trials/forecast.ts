@@ -29,12 +29,16 @@ interface TriedProgram extends ProgramNames {
   hasCanary: boolean
   /** False if one of the instances has no readiness probe. */
   hasProbe: boolean
+  /** An extra instance tries the values. */
+  hasSpare: boolean
 }
 
 /** The instances of one program that get only the last write, for one cause. */
 interface UntriedProgram extends ProgramNames {
   instances: number
   cause: UntriedCause
+  /** A controller reports for them, and has no spare. */
+  workload?: true
 }
 
 export interface Forecast {
@@ -49,6 +53,8 @@ export interface Instance extends ProgramNames {
   state: InstanceState
   readiness?: Readiness | undefined
   job?: boolean | undefined
+  workload?: boolean | undefined
+  spare?: boolean | undefined
 }
 
 /** The part of a forecast that a caller may see. The counts include what the lists leave off. */
@@ -146,9 +152,10 @@ function forecastOf (
 /** Returns the state of each reached instance. */
 export function instancesOf ({ crews, part = '' }: TrialView): Instance[] {
   const instances: Instance[] = []
-  function add ({ tenant, name, instance, probe, end, isJob }: Member, state: InstanceState): void {
+  function add (member: Member, state: InstanceState): void {
+    const { tenant, name, instance, probe, end, isJob: job, isWorkload: workload, isSpare: spare } = member
     const readiness = end === undefined ? probe : undefined
-    instances.push({ tenant, name, instance, state, readiness, job: isJob })
+    instances.push({ tenant, name, instance, state, readiness, job, workload, spare })
   }
 
   for (const { places, free, untried } of crews) {
@@ -192,6 +199,7 @@ function triedProgramsOf (rows: Row[], stages: readonly Stage[]): TriedProgram[]
       stages: stages.map((_, at) => sumOf(ownRows, ({ pickedByStage }) => pickedByStage[at]!)),
       hasCanary: ownRows.some(({ size, ringStage }) => size > 1 || ringStage !== undefined),
       hasProbe: ownRows.every(hasProbes),
+      hasSpare: ownRows.some(({ crew }) => crew.free.some(({ head }) => head.isSpare)),
     }
   })
 }
@@ -208,7 +216,8 @@ function untriedProgramsOf (rows: Row[]): UntriedProgram[] {
   const groups = groupBy(untried, ({ member, cause }) => `${cause} ${member.program}`)
   return [...groups.values()].map((group) => {
     const { member: { tenant, name }, cause } = group[0]!
-    return { tenant, name, instances: group.length, cause }
+    const hasWorkload = group.some(({ member }) => member.isWorkload)
+    return { tenant, name, instances: group.length, cause, ...hasWorkload && { workload: true } }
   })
 }
 

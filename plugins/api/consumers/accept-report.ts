@@ -35,8 +35,8 @@ export function newestRevisionIn ({ revision, rejected }: ReportBody): number {
  */
 export function acceptReport (app: FastifyInstance, request: ReportRequest, tenant: TenantNode): number {
   const { name, instance = '', revision, collections, inherit = false, trial, rejected, stopped, failed } = request.body
-  if (failed === true && rejected === undefined) throw new Problem('INVALID_FIELD', { field: '/rejected', reason: 'is required with `failed`' })
-  const { readiness, job, endedBy } = request.body
+  checkCombination(request.body)
+  const { readiness, job, workload, spare, endedBy } = request.body
   const { reports, recorder } = app.consumers
   const { identity, authored } = app.access.of(request)
   const tokenId = authored.attribution?.tokenId
@@ -53,6 +53,8 @@ export function acceptReport (app: FastifyInstance, request: ReportRequest, tena
   if (rejected !== undefined) report.rejected = rejected
   if (readiness !== undefined) report.readiness = readiness
   if (job === true) report.job = true
+  if (workload === true) report.workload = true
+  if (spare === true) report.spare = true
   if (identity !== null) report.identity = identity
   if (tokenId) report.tokenId = tokenId
   if (streamKey !== undefined) report.streamKey = streamKey
@@ -68,6 +70,18 @@ export function acceptReport (app: FastifyInstance, request: ReportRequest, tena
   // One crash is no verdict.
   if (rejected !== undefined && endedBy !== 'program') app.consumers.onRejection(report)
   return intervalSeconds
+}
+
+function checkCombination ({ failed, rejected, readiness, job, workload, spare }: ReportBody): void {
+  const invalid = (field: string, reason: string): Problem => new Problem('INVALID_FIELD', { field, reason })
+  if (failed === true && rejected === undefined) throw invalid('/rejected', 'is required with `failed`')
+  if (readiness?.blocked === true && readiness.state !== 'starting') {
+    throw invalid('/readiness/blocked', 'requires the state `starting`')
+  }
+  if (workload === true && job === true) throw invalid('/workload', 'cannot be combined with `job`')
+  if (spare === true && (job === true || workload === true)) {
+    throw invalid('/spare', 'cannot be combined with `job` or `workload`')
+  }
 }
 
 /**

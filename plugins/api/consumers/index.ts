@@ -10,7 +10,7 @@ import { acceptReport, newestRevisionIn } from './accept-report.ts'
 import { failingProgramsRoute } from './failing-programs.ts'
 import { fastReports } from './fast-reports.ts'
 import { reachRevision } from './reach-revision.ts'
-import { job, readiness } from './reported-health.ts'
+import { job, readiness, spare, workload } from './reported-health.ts'
 import { verdictRoute } from './verdict.ts'
 
 const revision = (description: string) => Type.Integer({
@@ -38,6 +38,8 @@ const reported = {
   }, { additionalProperties: false, description: 'Set until the consumer has applied a later revision.' })),
   readiness,
   job,
+  workload,
+  spare,
 }
 
 const example = { name: 'checkout', instance: 'web-1', revision: 1 }

@@ -10,6 +10,9 @@ export const readiness = Type.Optional(Type.Object({
   reason: Type.Optional(Type.String({
     maxLength: 1000, description: 'The last failure of the probe.', examples: ['status 500'],
   })),
+  blocked: Type.Optional(Type.Boolean({
+    description: 'Only with `starting`: true if the process cannot start, and the values are not the cause. A rollout then pauses.',
+  })),
 }, {
   additionalProperties: false,
   description: 'The result of the readiness probe. Absent without a probe.',
@@ -17,4 +20,12 @@ export const readiness = Type.Optional(Type.Object({
 
 export const job = Type.Optional(Type.Boolean({
   description: 'True if the process does its work and ends. No rollout picks it, and no write waits for it.',
+}))
+
+export const workload = Type.Optional(Type.Boolean({
+  description: 'True if a controller reports for all instances of the program. No rollout picks it. If the reports stop, it counts as missing, and not as failed.',
+}))
+
+export const spare = Type.Optional(Type.Boolean({
+  description: 'True if a controller reports for an extra instance, which exists only during a trial. A rollout picks it first, and no write waits for it.',
 }))

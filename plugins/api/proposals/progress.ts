@@ -67,15 +67,18 @@ function programsOf (all: Instance[]): NonNullable<Progress['programs']> {
     for (const { state } of own) counts[state]++
     const instances = own.filter((each) => listed.has(each)).map(renderInstance)
     instances.sort((a, b) => a.instance < b.instance ? -1 : 1)
-    return { tenant: own[0]!.tenant, name: own[0]!.name, counts, instances }
+    const hasSpare = own.some(({ spare }) => spare)
+    return { tenant: own[0]!.tenant, name: own[0]!.name, hasSpare, counts, instances }
   })
   return programs.sort(byName).slice(0, programsListedMax)
 }
 
-function renderInstance ({ instance, state, readiness, job }: Instance): ShownInstance {
+function renderInstance ({ instance, state, readiness, job, workload, spare }: Instance): ShownInstance {
   const shown: ShownInstance = { instance, state }
   // The serializer drops the times of a probe.
   if (readiness !== undefined && state !== 'ended') shown.readiness = readiness
   if (job === true) shown.job = true
+  if (workload === true) shown.workload = true
+  if (spare === true) shown.spare = true
   return shown
 }

@@ -5,7 +5,7 @@ import { verdictResults } from '../../../model/verdict/types.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { messageLimits, type Limits } from '../../http/limits.ts'
 import { attribution, changeType, commit, data } from '../../http/route-schemas.ts'
-import { job, readiness } from '../consumers/reported-health.ts'
+import { job, readiness, spare, workload } from '../consumers/reported-health.ts'
 import { proposalActions } from '../../proposals/permitted.ts'
 
 const time = (description: string) => Type.String({ format: 'date-time', description })
@@ -88,6 +88,10 @@ const program = {
   name: Type.String({ description: 'Name of the program. A reader has chosen it.' }),
 }
 
+const hasSpare = Type.Optional(Type.Boolean({
+  description: 'True if an extra instance of the program tries the values. Nodes up to 0.4.0 omit this field.',
+}))
+
 export const forecast = Type.Optional(Type.Object({
   programs: Type.Array(Type.Object({
     ...program,
@@ -95,6 +99,7 @@ export const forecast = Type.Optional(Type.Object({
     stages: Type.Array(Type.Integer(), { description: 'For each stage, the number of them that have the values during it.' }),
     hasCanary: Type.Boolean({ description: 'False for a program with one instance, which gets the values after the other programs.' }),
     hasProbe: Type.Optional(Type.Boolean({ description: 'False if an instance has no readiness probe, so that only a rejection or an end can fail a stage. Nodes up to 0.4.0 omit this field.' })),
+    hasSpare,
   }), { description: `The first ${programsListedMax} running programs that the change reaches.` }),
   programCount: integer('Number of all these programs.'),
   untried: Type.Array(Type.Object({
@@ -104,6 +109,7 @@ export const forecast = Type.Optional(Type.Object({
       description: '`library`: the reader does not announce trials, like the libraries up to 0.3.0. `job`: the program has declared itself a job. ' +
         '`unwell`: the instances reject their values or keep restarting. `too-large`: the difference has more than 1 MiB.',
     }),
+    workload: Type.Optional(Type.Boolean({ description: 'True if a controller reports for the instances, and has no spare that could try the values.' })),
   }), { description: `The first ${programsListedMax} groups of instances that get only the last write.` }),
   untriedCount: integer('Number of all these groups.'),
   seconds: integer('Estimate of the time until the end of the watch of the last write, if all instances confirm at once.'),
@@ -250,6 +256,7 @@ export const rolloutDetails = Type.Object({
   stages: Type.Array(Type.Object({ ...stage.properties, consumers: consumerCounts }), { description: 'The stages with their current consumers.' }),
   programs: Type.Optional(Type.Array(Type.Object({
     ...program,
+    hasSpare,
     counts: Type.Object({
       rejected: Type.Integer(),
       ended: Type.Integer(),
@@ -266,6 +273,8 @@ export const rolloutDetails = Type.Object({
       }),
       readiness,
       job,
+      workload,
+      spare,
     }), { description: `Sorted by name. All programs together list at most ${instancesListedMax}, and omit the healthy ones with the old values first.` }),
   }), { description: `Only while the rollout runs or is paused: the first ${programsListedMax} programs that the change reaches, in rings or not.` })),
   gaps,
