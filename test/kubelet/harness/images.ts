@@ -9,7 +9,7 @@ import { cached, catatonit, fromCondaForge } from './tools.ts'
 
 const scratch = join(state, 'build')
 const dockerfiles = join(project, 'deploy/docker')
-const nginxDockerfile = join(project, 'test/kubelet/harness/nginx.Dockerfile')
+const harness = join(project, 'test/kubelet/harness')
 
 /** Saves the images in `state/images`, and the command `changewell` in `state/bin`. */
 export async function buildImages (): Promise<void> {
@@ -28,7 +28,9 @@ export async function buildImages (): Promise<void> {
 
   await copyCommand(node)
   await save(await build('sidecar', 'sidecar.Dockerfile', join(state, 'bin'), []), images.sidecar)
-  await save(await build('nginx', nginxDockerfile, join(state, 'bin'), await npmMounts()), images.nginx)
+  for (const name of ['nginx', 'busybox'] as const) {
+    await save(await build(name, join(harness, `${name}.Dockerfile`), harness, await npmMounts()), images[name])
+  }
   await save('pause', images.pause)
 
   // Removes the layers of earlier sources, and the containers of interrupted builds.

@@ -29,5 +29,6 @@ export const images = {
   node: `changewell:${version}`,
   sidecar: `changewell-sidecar:${version}`,
   nginx: 'nginx:1',
+  busybox: 'busybox-service:1',
   pause: 'pause:1',
 }
