@@ -1,15 +1,17 @@
-import { stderr } from 'node:process'
+import { stderr, stdin } from 'node:process'
+import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { addApplyOptions, planApply, type ApplyOptions } from '../../transfer/apply.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { FaultList } from '../../transfer/fault-list.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
-import { addFileOptions, openFiles, type FileOptions } from '../../files/read-files.ts'
+import { addFileOptions, openFiles, type FileOptions, type Files } from '../../files/read-files.ts'
+import { toMembers } from '../../files/format.ts'
 import type { Target } from '../../api/target.ts'
 import { openCall } from '../../api/call.ts'
 import { warnIfTenant } from '../../api/subtree.ts'
-import type { Source, Value } from '../../api/item.ts'
+import type { Item, Source, Value } from '../../api/item.ts'
 import { collectionArgument } from '../../options/arguments.ts'
 import { addWaitOptions, assertCanWait, type WaitOptions } from '../../writes/wait.ts'
 import { explainPathFailure } from '../../failures/path-failure.ts'
@@ -26,7 +28,7 @@ export default function importFiles (command: Command): void {
     .description('Writes JSON, YAML, TOML, .properties, .env and text files to a collection, and creates it and its tenants if they ' +
       'are missing. The differences are one atomic write.')
     .argument('<path>', 'A folder: each file becomes a key, such as eu/checkout for eu/checkout.json. ' +
-      'A file: each member or variable becomes a key.')
+      'A file: each member or variable becomes a key. -: a JSON object on standard input.')
     .addArgument(collectionArgument())
     .option('--in-parts', 'Write key by key if the changes exceed one atomic write: 10,000 changes or 16 MiB', false)
     .action(run)
@@ -34,13 +36,16 @@ export default function importFiles (command: Command): void {
 Examples:
   changewell import config acme/web --dry-run
   changewell import config acme/web --delete --yes -m 'Release 42'
-  changewell import .env acme/web --seal '*_PASSWORD'`)
+  changewell import .env acme/web --seal '*_PASSWORD'
+  kubectl get configmap web -o jsonpath='{.data}' | changewell import - acme/web`)
 }
 
 async function run (path: string, target: Target, options: Options): Promise<void> {
   if (options.inParts && options.revertOnFailure) throw new ExplainedError('--revert-on-failure needs one atomic write. Remove --in-parts.', 2)
   try {
-    const { source, warnings, hidden, others } = await openFiles(path, target, options)
+    const { source, warnings, hidden, others } = path === '-'
+      ? await readStandardInput(target, options)
+      : await openFiles(path, target, options)
     for (const warning of warnings) printWarning(warning)
     if (options.delete) await checkComplete(path, source, others)
     const ignored = [...others, ...hidden]
@@ -59,6 +64,20 @@ async function run (path: string, target: Target, options: Options): Promise<voi
   } catch (error) {
     throw explainPathFailure(error, (error as NodeJS.ErrnoException).path ?? path)
   }
+}
+
+/** Reads a JSON object as `openFiles` reads a single file. */
+async function readStandardInput (target: Target, options: FileOptions): Promise<Files> {
+  if (options.flatten) throw new ExplainedError('--flatten needs a file. Save the input first.', 2)
+  const place = 'standard input'
+  const parsing = { documents: options.documents, hasSecrets: options.seal !== undefined }
+  const members = await toMembers(await buffer(stdin), 'json', place, parsing)
+  if (members === null) {
+    throw new ExplainedError(`${place} must contain an object, because each field becomes a key.`)
+  }
+  const items: Item[] = [{ place, ...target }]
+  for (const [key, data] of members) items.push({ place, ...target, value: { key, data } })
+  return { async * source () { yield * items }, warnings: [], hidden: [], others: [] }
 }
 
 /** Rejects a source that is probably incomplete, because --delete would delete keys by mistake. */
