@@ -61,7 +61,7 @@ jobs:
       - run: |
           echo "VERSION=${GITHUB_REF_NAME#v}" >>"$GITHUB_ENV"
           echo "IMAGE=ghcr.io/${GITHUB_REPOSITORY,,}" >>"$GITHUB_ENV"
-      - name: Publish the images and the chart
+      - name: Publish the images and the charts
         run: |
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
@@ -69,6 +69,7 @@ jobs:
           build --file deploy/docker/Dockerfile --tag "$IMAGE:$VERSION" .
           build --file deploy/docker/sidecar.Dockerfile --tag "$IMAGE-sidecar:$VERSION" artifacts
           helm push "artifacts/changewell-chart-$VERSION.tgz" "oci://$IMAGE/charts"
+          helm push "artifacts/changewell-controller-chart-$VERSION.tgz" "oci://$IMAGE/charts"
       - name: Publish the jars
         working-directory: artifacts
         run: |

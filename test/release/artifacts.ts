@@ -51,6 +51,9 @@ func main() {
 /** Starts a node with the package and the chart. Then installs each other artifact, and reads a value with it. */
 export async function checkArtifacts (t: Test, { folder, command, gitServer }: Artifacts): Promise<void> {
   const url = await startFromChart(t, join(folder, `changewell-chart-${version}.tgz`), command)
+  const controllerChart = join(folder, `changewell-controller-chart-${version}.tgz`)
+  const [controller] = ofKind(template(['shop', '--set', `url=${url}`], controllerChart), 'Deployment')
+  t.equal(controller!.spec.template.spec.containers[0].image, `${image}:${version}`)
 
   /** Creates a folder with these files. Its function `run` returns the output of a program. */
   function workspace (t: Test, files: Record<string, string> = {}, variables: NodeJS.ProcessEnv = {}) {

@@ -19,8 +19,10 @@ export function addAddress (source: string, options: Options): void {
   }
   edit('clients/python/pyproject.toml', /^license = /m, `urls.Source = "${repository}"\n$&`)
   edit('clients/go/go.mod', /^module changewell$/m, `module ${goModuleOf(options)}`)
-  edit('deploy/helm/changewell/Chart.yaml', /^type: /m, `sources: [${repository}]\n$&`)
-  if (image !== undefined) edit('deploy/helm/changewell/values.yaml', /^( {2}repository:) changewell$/m, `$1 ${image}`)
+  for (const chart of ['deploy/helm/changewell', 'deploy/helm/controller']) {
+    edit(`${chart}/Chart.yaml`, /^type: /m, `sources: [${repository}]\n$&`)
+    if (image !== undefined) edit(`${chart}/values.yaml`, /^( {2}repository:) changewell$/m, `$1 ${image}`)
+  }
 }
 
 /** Returns the path for `go get`. See https://go.dev/ref/mod#vcs-find. */

@@ -7,7 +7,7 @@ type Build = (source: string, out: string, version: string) => void
 
 /** The short builds come first, so that they fail early. */
 const builds: Record<string, Build> = {
-  'the chart': buildChart,
+  'the charts': buildCharts,
   'the Go module': buildGoModule,
   'the wheel': buildWheel,
   'the jars': buildJars,
@@ -22,10 +22,12 @@ export function buildArtifacts (source: string, out: string, { version }: Option
   }
 }
 
-function buildChart (source: string, out: string, version: string): void {
-  run(source, 'helm', 'package', 'deploy/helm/changewell', '--destination', out)
+function buildCharts (source: string, out: string, version: string): void {
+  run(source, 'helm', 'package', 'deploy/helm/changewell', 'deploy/helm/controller', '--destination', out)
   // The npm package has the name that Helm chooses.
   renameSync(join(out, `changewell-${version}.tgz`), join(out, `changewell-chart-${version}.tgz`))
+  const controller = join(out, 'changewell-controller')
+  renameSync(`${controller}-${version}.tgz`, `${controller}-chart-${version}.tgz`)
 }
 
 /**

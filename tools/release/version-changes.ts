@@ -18,6 +18,7 @@ const manifests: Record<string, RegExp> = {
   'clients/spring/pom.xml': mavenName,
   'clients/python/pyproject.toml': /^version = "/,
   'deploy/helm/changewell/Chart.yaml': /^(version|appVersion): /,
+  'deploy/helm/controller/Chart.yaml': /^(version|appVersion): /,
   'deploy/kubernetes/kustomization.yaml': imageTag,
 }
 
