@@ -16,6 +16,7 @@ export interface KubernetesObject {
 
 export const manifestsDir = join(project, 'deploy/kubernetes')
 export const chartDir = join(project, 'deploy/helm/changewell')
+export const controllerChartDir = join(project, 'deploy/helm/controller')
 export const valuesDir = join(project, 'test/kubernetes/chart')
 
 /** Arguments of `helm template`: the release name and the values. */

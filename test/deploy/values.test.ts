@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { test } from 'tap'
-import { chartDir, template, valuesIn, variants } from './objects.ts'
+import { chartDir, controllerChartDir, template, valuesIn, variants } from './objects.ts'
 import { without } from '../support/requirements.ts'
 
 interface Schema {
@@ -11,15 +11,15 @@ interface Schema {
 
 type Values = Record<string, unknown>
 
-const schema = JSON.parse(readFileSync(join(chartDir, 'values.schema.json'), 'utf8')) as Schema
-const values = valuesIn(join(chartDir, 'values.yaml'))
-
-test('has the same names in values.schema.json and values.yaml', async (t) => {
-  // Helm passes the global values of a parent chart to its subcharts.
-  const { global, ...own } = schema.properties!
-  t.ok(global)
-  t.strictSame(differencesOf({ ...schema, properties: own }, values), [])
-})
+for (const chart of [chartDir, controllerChartDir]) {
+  test(`${basename(chart)}: has the same names in values.schema.json and values.yaml`, async (t) => {
+    const schema = JSON.parse(readFileSync(join(chart, 'values.schema.json'), 'utf8')) as Schema
+    // Helm passes the global values of a parent chart to its subcharts.
+    const { global, ...own } = schema.properties!
+    t.ok(global)
+    t.strictSame(differencesOf({ ...schema, properties: own }, valuesIn(join(chart, 'values.yaml'))), [])
+  })
+}
 
 test('reports unknown and invalid values by name', { skip: without('helm') }, async (t) => {
   // Helm 3 and Helm 4 word the errors of a schema differently.
