@@ -70,6 +70,7 @@ add('Secrets', 'seal', 'Print a sealed value, for a file', () => import('../cli/
 add('Secrets', 'reseal', 'Seal values again for the current recipients', () => import('../cli/commands/secrets/reseal.ts'))
 add('Delivery', 'sync', 'Keep files equal to a collection', () => import('../cli/commands/agent/sync.ts'))
 add('Delivery', 'run', 'Run a program with a collection as its environment', () => import('../cli/commands/agent/run.ts'))
+add('Delivery', 'controller', 'Keep ConfigMaps equal to collections, with canaries', () => import('../cli/commands/agent/controller/command.ts'))
 add('Delivery', 'consumers', 'Show which programs have applied which revision', () => import('../cli/commands/rollouts/consumers.ts'))
 add('Delivery', 'rollouts', 'Show, wait for, pause and abort rollouts', () => import('../cli/commands/rollouts/rollouts.ts'))
 add('Delivery', 'protect', 'Require stages for all changes of a tenant', () => import('../cli/commands/rollouts/protect.ts'))

@@ -10,8 +10,9 @@ import { build, transform } from 'esbuild'
 
 const entry = 'app/main.ts'
 
-/** These modules open a database or start a node. */
-const packageModules = /\/(node\/(serve|demo|docs|local-cluster)|backup\/(restore|recover)|backup-source)\.ts$/
+/** These modules open a database, start a node, or load the large client for Kubernetes. */
+const packageModules =
+  /\/(node\/(serve|demo|docs|local-cluster)|backup\/(restore|recover)|backup-source|controller\/command)\.ts$/
 
 const compileOptions = {
   format: 'cjs',

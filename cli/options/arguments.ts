@@ -1,13 +1,13 @@
 import { Argument, InvalidArgumentError, Option } from 'commander'
-import type { Target } from '../api/target.ts'
+import { targetOf, type Target } from '../api/target.ts'
 
 /** An argument that names a collection, such as `acme/web`. The last part is the collection. */
 export function collectionArgument (): Argument {
   return new Argument('<collection>', 'Tenant and collection, such as acme/web. Write a slash in the name of a collection as %2F.')
     .argParser((text): Target => {
-      const [, tenant, name] = /^(.+)\/([^/]+)$/.exec(text) ?? []
-      if (tenant === undefined || name === undefined) throw new InvalidArgumentError('Write the tenant and the collection, such as acme/web.')
-      return { tenant, collection: name.replaceAll('%2F', '/') }
+      const target = targetOf(text)
+      if (target === undefined) throw new InvalidArgumentError('Write the tenant and the collection, such as acme/web.')
+      return target
     })
 }
 

@@ -28,6 +28,15 @@ const dangerous = new RegExp(`^(${[
 /** Linux refuses to start a program with a longer variable. */
 const variableBytesMax = 128 * 1024 - 2
 
+export function isDangerous (name: string): boolean {
+  return dangerous.test(name)
+}
+
+/** Returns false for a value that a variable cannot hold. */
+export function isText (value: string): boolean {
+  return !/[\0\p{Surrogate}]/u.test(value)
+}
+
 /** A string becomes its text, and another value its JSON. */
 export function variableText (json: string): string {
   return json.startsWith('"') ? JSON.parse(json) as string : json
@@ -45,8 +54,8 @@ export function variablesOf (values: KeyValue[], allowed: readonly string[]): Va
     const key = `the key ${JSON.stringify(name)}`
     if (name.includes('=')) return `${key} contains "=", so it cannot be a variable. Rename it.`
     if (name === markerVariable) return `${key} is reserved for this command. Rename it.`
-    if (dangerous.test(name) && !allowed.includes(name)) return `${key} could take over the program. Delete it, or add --allow ${name}.`
-    if (/[\0\p{Surrogate}]/u.test(value)) return `${key} contains a null character or invalid Unicode. Encode the value, for example with Base64.`
+    if (isDangerous(name) && !allowed.includes(name)) return `${key} could take over the program. Delete it, or add --allow ${name}.`
+    if (!isText(value)) return `${key} contains a null character or invalid Unicode. Encode the value, for example with Base64.`
     return Buffer.byteLength(name + value) > variableBytesMax ? `${key} exceeds 128 KiB. Deliver it as a file with changewell sync.` : []
   })
   if (faults.length > 0) throw new ExplainedError(faults.join('\n'))

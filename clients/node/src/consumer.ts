@@ -38,6 +38,12 @@ export interface ConsumerOptions {
   ready?: ((signal: AbortSignal) => boolean | void | Promise<boolean | void>) | undefined
   /** The time in which `ready` must pass after the start or a change. Default: two minutes. */
   readyTimeoutMs?: number | undefined
+  /**
+   * For a manual consumer through which a controller reports. The id survives its restarts.
+   *
+   * @internal
+   */
+  controlled?: { id: string, role: 'workload' | 'spare' } | undefined
 }
 
 /** The parts of a replica that a probe needs. */
@@ -58,6 +64,8 @@ export interface Report {
   rejected?: Rejected | undefined
   readiness?: Readiness | undefined
   job?: true | undefined
+  workload?: true | undefined
+  spare?: true | undefined
 }
 
 const nameLengthMax = 128
@@ -72,7 +80,7 @@ export function newInstance (): string {
 /** Tracks which revision the program has applied, and which it has rejected. */
 export class Consumer {
   /** Links the streams to the reports, so that nodes notice when the process ends. */
-  readonly headers = { 'changewell-consumer': randomUUID() }
+  readonly headers: { 'changewell-consumer': string }
   /** The headers of the streams, which also ask for trials. */
   readonly streamHeaders: Record<string, string>
   readonly trials = new TrialHistory()
@@ -94,7 +102,9 @@ export class Consumer {
       name = labelOf(parse(process.argv[1] ?? '').name) || 'node',
       instance = newInstance(),
       collections,
+      controlled,
     } = options
+    this.headers = { 'changewell-consumer': controlled?.id ?? randomUUID() }
     for (const [option, text] of Object.entries({ name, instance })) {
       assertName(`The option "consumer.${option}"`, text)
       if (labelOf(text) !== text) {
@@ -112,10 +122,11 @@ export class Consumer {
     const job = options.job === true || undefined
     const takesTrials = options.trials !== false && !job
     this.streamHeaders = { ...this.headers, ...takesTrials && { 'changewell-trials': String(announcement) } }
-    this.#identity = { ...names, collections, inherit: inherit || undefined, job }
+    const role = controlled && { [controlled.role]: true }
+    this.#identity = { ...names, collections, inherit: inherit || undefined, job, ...role }
     this.#isManual = options.manual === true
     this.probe = this.#probeOf(options, owner)
-    if (this.probe !== null) this.#readiness = { state: 'starting' }
+    if (this.probe !== null || controlled !== undefined) this.#readiness = { state: 'starting' }
   }
 
   #probeOf ({ ready, readyTimeoutMs }: ConsumerOptions, owner: Owner): ConsumerProbe | null {
@@ -182,11 +193,18 @@ export class Consumer {
     this.#rejected = this.#rejectionOf({ revision, reason })
   }
 
+  /** Returns true if there was a rejection. */
+  withdrawRejection (): boolean {
+    const hasRejected = this.#rejected !== undefined
+    this.#rejected = undefined
+    return hasRejected
+  }
+
   /** Returns true if the state is new. */
-  setReadiness ({ state, reason }: Readiness): boolean {
-    const isNew = state !== this.#readiness?.state
+  setReadiness ({ state, reason, blocked }: Readiness): boolean {
+    const isNew = state !== this.#readiness?.state || blocked !== this.#readiness?.blocked
     const hasReason = state !== 'ready' && reason !== undefined
-    this.#readiness = hasReason ? { state, reason: reasonText(reason) } : { state }
+    this.#readiness = hasReason ? { state, reason: reasonText(reason), ...blocked && { blocked } } : { state }
     return isNew
   }
 

@@ -6,6 +6,8 @@ export interface Readiness {
   state: 'starting' | 'ready' | 'unready'
   /** The last failure. Absent while the state is `ready`. */
   reason?: string | undefined
+  /** With `starting`: the process cannot start, and the values are not the cause. */
+  blocked?: true | undefined
 }
 
 export interface ProbeOptions {

@@ -432,6 +432,15 @@ export class Replica extends EventEmitter<Events> {
     if (this.#consumer?.setReadiness(readiness) === true) this.#reporter.request()
   }
 
+  /**
+   * Ends the rejection of a manual consumer that cannot confirm yet.
+   *
+   * @internal
+   */
+  withdrawRejection (): void {
+    if (this.#consumer?.withdrawRejection() === true) this.#reporter.request()
+  }
+
   /** See `Client.put`. */
   put (collection: string, key: string, value: unknown, options?: PutOptions): Promise<Written> {
     return this.#requests.put(collection, key, value, options)

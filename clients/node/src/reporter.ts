@@ -155,7 +155,7 @@ export class Reporter {
       if (signal.aborted) return false
       const { code, status, retryAfterMs } = ChangewellError.from(error)
       // Nodes up to 0.4.0 refuse these fields. The next report can reach a newer node.
-      const { readiness, job, endedBy, ...older } = report
+      const { readiness, job, endedBy, workload, spare, ...older } = report
       const hasNewFields = (readiness ?? job ?? endedBy) !== undefined
       if (status === 400 && hasNewFields) return await this.#send(tenantId, older, signal)
       this.#isSupported = code !== 'ROUTE_NOT_FOUND' && status !== 405

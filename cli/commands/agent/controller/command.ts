@@ -1,0 +1,75 @@
+import { exit, stderr } from 'node:process'
+import { InvalidArgumentError, type Command } from 'commander'
+import { newInstance } from '../../../../clients/node/src/consumer.ts'
+import { ExplainedError } from '../../../../lib/explained-error.ts'
+import { clientOptionsOf } from '../../../api/client-options.ts'
+import { withoutSecrets } from '../../../failures/without-secrets.ts'
+import { addNodeOptions } from '../../../options/node-options.ts'
+import { readPrivateKey } from '../../../sealing/key-files.ts'
+import { unsealOption, type UnsealOptions } from '../../../sealing/opener.ts'
+import { Api } from './kubernetes/api.ts'
+import { Lease } from './kubernetes/lease.ts'
+import { Loop } from './loop.ts'
+
+interface Options extends UnsealOptions {
+  url: string
+  namespace?: string
+  secrets?: true
+  instance?: string
+}
+
+const help = {
+  description: 'Keeps each ConfigMap with the annotation changewell.io/collection equal to its ' +
+    'collection, and updates the pods that read it. In a rollout, one extra pod of each ' +
+    'Deployment tries the values first. Runs in one namespace of Kubernetes.',
+  namespace: 'Namespace of the ConfigMaps (default: that of the pod, or of the kubeconfig)',
+  secrets: 'Also write the Secrets that have the annotation',
+  unseal: 'With --secrets, open sealed values with the private key in this file.',
+  instance: 'Unique name of this controller in the Lease (default: host name and process id)',
+}
+
+export default function controller (command: Command): void {
+  addNodeOptions(command)
+    .description(help.description)
+    .option('--namespace <name>', help.namespace, checkNamespace)
+    .option('--secrets', help.secrets)
+    .addOption(unsealOption(help.unseal))
+    .option('--instance <name>', help.instance)
+    .action(run)
+    .addHelpText('after', `
+Examples:
+  changewell controller --namespace shop
+  changewell controller --namespace shop --secrets --unseal shop.key`)
+}
+
+function checkNamespace (name: string): string {
+  if (/^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/.test(name)) return name
+  throw new InvalidArgumentError('Write up to 63 lower-case letters, digits and hyphens.')
+}
+
+async function run (options: Options, command: Command): Promise<void> {
+  const { url, namespace, secrets = false, unseal = [], instance = newInstance() } = options
+  if (unseal.length > 0 && !secrets) command.error('--unseal needs --secrets')
+  const keys = await Promise.all(unseal.map(readPrivateKey))
+  const connection = await clientOptionsOf(url)
+  const api = await Api.open(namespace)
+  // Each replica would repeat what the events say.
+  process.removeAllListeners('warning')
+
+  const lease = new Lease(api, instance)
+  const stopping = new AbortController()
+  const stop = (): void => lease.isHeld ? stopping.abort() : exit(0)
+  process.on('SIGTERM', stop).on('SIGINT', stop)
+  await lease.acquire()
+  stderr.write(`changewell: managing the namespace ${api.namespace}\n`)
+  const loop = new Loop({ api, lease, connection, keys, hasSecrets: secrets })
+  // The replicas say no goodbye, so rollouts wait for the next controller.
+  try {
+    await Promise.race([loop.run(), lease.keep(stopping.signal)])
+  } catch (error) {
+    if (!(error instanceof ExplainedError)) throw error
+    stderr.write(`changewell: ${withoutSecrets(error.message)}\n`)
+    exit(1)
+  }
+  exit(0)
+}

@@ -1,0 +1,107 @@
+/* Elects one controller. The rules are those of k8s.io/client-go/tools/leaderelection. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { V1Lease } from '@kubernetes/client-node'
+import { ExplainedError } from '../../../../../lib/explained-error.ts'
+import { printWarning } from '../../../../terminal/print-warning.ts'
+import { KubernetesError, type Api } from './api.ts'
+
+const name = 'changewell-controller'
+const noteAnnotation = 'changewell.io/confirmed'
+
+/** Another controller takes over a Lease that has not changed for this time. */
+const durationSeconds = 15
+/** The holder stops this long after its last renewal, and so before another one starts. */
+const heldMs = 10_000
+const roundMs = 2000
+const timeoutMs = 3000
+
+export class Lease {
+  /** A text that each holder passes on to the next one. */
+  note = ''
+  readonly #api: Api
+  readonly #identity: string
+  #heldUntil = 0
+  #isReleased = false
+  /** The time at which this process first saw a version. The clocks of others do not count. */
+  #seen = { version: '', at: 0 }
+  #problem = ''
+
+  constructor (api: Api, identity: string) {
+    this.#api = api
+    this.#identity = identity
+  }
+
+  get isHeld (): boolean {
+    return !this.#isReleased && performance.now() < this.#heldUntil
+  }
+
+  async acquire (): Promise<void> {
+    for (await this.#renew(); !this.isHeld; await this.#renew()) await sleep(roundMs)
+  }
+
+  /**
+   * Renews the Lease until the signal aborts, and then releases it.
+   *
+   * @throws ExplainedError if the Lease is lost
+   */
+  async keep (signal: AbortSignal): Promise<void> {
+    while (await sleep(roundMs, true, { signal }).catch(() => false)) {
+      if (!this.isHeld) throw new ExplainedError(`lost the Lease ${name}. ${this.#problem}`)
+      await this.#renew()
+    }
+    this.#isReleased = true
+    await this.#renew()
+  }
+
+  async #renew (): Promise<void> {
+    const startedAt = performance.now()
+    try {
+      await this.#write(await this.#read())
+      this.#heldUntil = startedAt + heldMs
+      this.#problem = ''
+    } catch (error) {
+      const { message } = error as Error
+      if (message !== this.#problem) printWarning(`cannot take the Lease ${name}: ${message}`)
+      this.#problem = message
+    }
+  }
+
+  /** Returns undefined if there is no Lease. Throws if another controller holds it. */
+  async #read (): Promise<V1Lease | undefined> {
+    const found = await this.#api.call<V1Lease>({ verb: 'get', kind: 'Lease', name, timeoutMs })
+      .catch((error) => {
+        if (error instanceof KubernetesError && error.status === 404) return undefined
+        throw error
+      })
+    if (found === undefined) return undefined
+    const { resourceVersion: version = '', annotations } = found.metadata!
+    if (version !== this.#seen.version) this.#seen = { version, at: performance.now() }
+    const holder = found.spec?.holderIdentity ?? ''
+    const hasExpired = performance.now() > this.#seen.at + durationSeconds * 1000
+    if (holder !== '' && holder !== this.#identity && !hasExpired) {
+      throw new Error(`${holder} holds it`)
+    }
+    const isFirstTime = this.#heldUntil === 0
+    if (isFirstTime) this.note = annotations?.[noteAnnotation] ?? ''
+    return found
+  }
+
+  /** Fails if another controller has written the Lease since it was read. */
+  async #write (found: V1Lease | undefined): Promise<void> {
+    const body = {
+      metadata: {
+        name,
+        resourceVersion: found?.metadata!.resourceVersion,
+        annotations: { [noteAnnotation]: this.note },
+      },
+      spec: {
+        holderIdentity: this.#isReleased ? '' : this.#identity,
+        leaseDurationSeconds: durationSeconds,
+        // This field needs microseconds.
+        renewTime: new Date().toISOString().replace('Z', '000Z'),
+      },
+    }
+    const verb = found === undefined ? 'create' : 'update'
+    await this.#api.call({ verb, kind: 'Lease', name, body, timeoutMs })
+  }
+}

@@ -1,0 +1,242 @@
+/*
+ * Decides from the objects and the values what should exist. It has no memory and no I/O, so a new
+ * controller continues where the last one has stopped. See docs/internals/controller.md.
+ */
+import { shortList } from '../../../../../lib/amounts.ts'
+import { groupBy } from '../../../../../lib/group-by.ts'
+import { isTerminating } from './health.ts'
+import { referencesIn } from './references.ts'
+import { Source, type Progress } from './source.ts'
+import { rejecting, stepOf } from './trial.ts'
+import {
+  deletionOf, digestOf, labelOf, marks, warning, type Collection, type Consumer, type Facts,
+  type Feed, type Plan, type Pod, type Report, type Stored,
+} from './types.ts'
+import { blocked, ready, starting, Workload } from './workload.ts'
+
+/** A workload with its sources of one tenant, or a source that no active workload reads. */
+interface Binding {
+  workload?: Workload
+  sources: Source[]
+  consumer: Consumer
+}
+
+/** The newest values of a source, and the way to them. */
+type Delivery = Progress & { collection: Collection | undefined }
+
+export function decide (facts: Facts): Plan {
+  const plan: Plan = { consumers: [], actions: [], warnings: [] }
+  const sources = sourcesOf(facts, plan)
+  const workloads = workloadsOf(sources, facts)
+  const bindings = bindingsOf(workloads, sources, facts)
+
+  const deliveries = new Map<Source, Delivery>()
+  for (const source of sources) {
+    const own = bindings.filter((binding) => binding.sources.includes(source))
+    const feed = newestOf(own.flatMap(({ consumer }) => facts.feeds.get(consumer.id) ?? []))
+    if (feed?.problem !== undefined) {
+      plan.warnings.push(warning(source.object, 'CannotRead', feed.problem))
+    }
+    if (feed?.isCurrent !== true) continue
+    const collection = collectionOf(source, feed.committed)
+    const delivery = { ...source.progressTo(collection, facts), collection }
+    deliveries.set(source, delivery)
+    if (delivery.action !== undefined) plan.actions.push(delivery.action)
+    warnOf(source, delivery, sources, plan)
+  }
+  for (const { update, repair, warnings } of workloads) {
+    const action = update ?? repair
+    if (action !== undefined) plan.actions.push(action)
+    plan.warnings.push(...warnings)
+  }
+
+  const needed = new Set<string>()
+  for (const binding of bindings) {
+    for (const name of planSpare(binding, facts, plan)) needed.add(name)
+    const report = reportOf(binding, deliveries, facts)
+    plan.consumers.push({ ...binding.consumer, report })
+    if (report?.readiness.state !== 'unready') continue
+    plan.warnings.push(warning(binding.workload!.object, 'Unready', report.readiness.reason!))
+  }
+  planCleanup(needed, facts, plan)
+  return plan
+}
+
+function sourcesOf ({ objects }: Facts, plan: Plan): Source[] {
+  const annotated = objects.data.filter(({ metadata }) => (
+    metadata.annotations?.[marks.collection] !== undefined))
+  const sources = annotated.map((object) => new Source(object))
+  for (const { object } of sources.filter(({ target }) => target === undefined)) {
+    const message = `${marks.collection} needs a tenant and a collection, such as acme/web/env`
+    plan.warnings.push(warning(object, 'InvalidAnnotation', message))
+  }
+  return sources.filter(({ target }) => target !== undefined)
+}
+
+/** Returns the workloads that read a source, and adds them to its readers. */
+function workloadsOf (sources: Source[], facts: Facts): Workload[] {
+  const { workloads, pods, events } = facts.objects
+  const byLabel = new Map(sources.map((source) => [source.label, source]))
+  const podsByOwner = groupBy(pods, ownerOf)
+  const timeOf = (time: Date | undefined): number => new Date(time ?? 0).getTime()
+  const warnings = new Map(events
+    .toSorted((a, b) => timeOf(a.lastTimestamp) - timeOf(b.lastTimestamp))
+    .map(({ involvedObject, message = '' }) => [involvedObject.uid!, message]))
+
+  return workloads.flatMap((object) => {
+    const label = labelOf(object)
+    const references = groupBy(referencesIn(object.spec!.template.spec!), (each) => each.label)
+    const own = [...references.keys()].flatMap((each) => byLabel.get(each) ?? [])
+    for (const source of own) {
+      const requiredKeys = references.get(source.label)!.flatMap((each) => each.requiredKeys)
+      source.readers.push({ label, uid: object.metadata.uid, requiredKeys })
+    }
+    if (own.length === 0) return []
+    return new Workload(object, own, podsByOwner.get(label) ?? [], warnings, facts)
+  })
+}
+
+/** Returns the label of the workload of a pod. An extra pod has none. */
+function ownerOf ({ metadata: { ownerReferences, labels } }: Pod): string {
+  const owner = ownerReferences?.find(({ controller }) => controller === true)
+  if (owner === undefined || labels?.[marks.trialOf] !== undefined) return ''
+  if (owner.kind !== 'ReplicaSet') return `${owner.kind.toLowerCase()}/${owner.name}`
+  // A ReplicaSet has the name of its Deployment, and the hash of its template.
+  return `deployment/${owner.name.slice(0, owner.name.lastIndexOf('-'))}`
+}
+
+function bindingsOf (workloads: Workload[], sources: Source[], { namespace }: Facts): Binding[] {
+  function consumerOf (object: Stored, name: string, own: Source[]): Consumer {
+    const { tenant } = own[0]!.target!
+    return {
+      id: digestOf([object.metadata.uid, tenant]),
+      role: 'workload',
+      tenant,
+      collections: [...new Set(own.map(({ target }) => target!.collection))].sort(),
+      name: name.slice(0, 128),
+      instance: `${namespace}/${labelOf(object)}`.slice(0, 128),
+    }
+  }
+
+  const bindings: Binding[] = []
+  for (const workload of workloads.filter(({ isActive }) => isActive)) {
+    const { object } = workload
+    for (const own of groupBy(workload.sources, ({ target }) => target!.tenant).values()) {
+      const consumer = consumerOf(object, object.metadata.name, own)
+      bindings.push({ workload, sources: own, consumer })
+    }
+  }
+  const bound = new Set(bindings.flatMap((binding) => binding.sources))
+  for (const source of sources.filter((each) => !bound.has(each))) {
+    const consumer = consumerOf(source.object, source.label, [source])
+    bindings.push({ sources: [source], consumer })
+  }
+  return bindings
+}
+
+/** Each reader of a source has its own replica. A slower one must not take a write back. */
+function newestOf (feeds: Feed[]): Feed | undefined {
+  const order = (a: Feed, b: Feed): number => (
+    b.revision - a.revision || Number(b.isCurrent) - Number(a.isCurrent))
+  return feeds.sort(order)[0]
+}
+
+function collectionOf (source: Source, all: Feed['committed']): Collection | undefined {
+  return all?.get(source.target!.collection)
+}
+
+function warnOf (source: Source, delivery: Delivery, sources: Source[], plan: Plan): void {
+  const warn = (reason: string, message: string | undefined): void => {
+    if (message !== undefined) plan.warnings.push(warning(source.object, reason, message))
+  }
+  const { collection, fault, obstacle } = delivery
+  if ((fault ?? obstacle) !== undefined) return warn('CannotWrite', fault ?? obstacle)
+  const values = [...collection!.values]
+  warn('SharedKeys', source.conflictOf(source.dataOf(collection!).keys()))
+
+  const sealed = values.filter(([, { isSealed }]) => isSealed).map(([key]) => key)
+  const isSecretOfCollection = ({ object, target }: Source): boolean => (
+    object.kind === 'Secret' && JSON.stringify(target) === JSON.stringify(source.target))
+  if (sealed.length === 0 || sources.some(isSecretOfCollection)) return
+  warn('SealedKeys', `a ConfigMap gets no sealed value, so it lacks ${shortList(sealed)}. ` +
+    'Give a Secret the same annotation, and give the controller a key.')
+}
+
+/** Returns undefined while the replica of the consumer differs from the newest one. */
+function reportOf (
+  { workload, sources, consumer }: Binding, deliveries: Map<Source, Delivery>, facts: Facts
+): Report | undefined {
+  const committed = facts.feeds.get(consumer.id)?.committed
+  if (committed === undefined) return undefined
+  const own: Delivery[] = []
+  for (const source of sources) {
+    const delivery = deliveries.get(source)
+    if (delivery === undefined) return undefined
+    if (delivery.collection?.digest !== collectionOf(source, committed)?.digest) return undefined
+    own.push(delivery)
+  }
+  const { fault } = own.find((each) => each.fault !== undefined) ?? {}
+  if (fault !== undefined) return rejecting(fault)
+  const pending = own.find(({ action }) => action !== undefined)
+  if (pending?.obstacle !== undefined) return blocked(pending.obstacle)
+  if (pending !== undefined) return starting('the values are being written')
+  return workload?.report() ?? { ...ready, confirms: true }
+}
+
+/** Returns the names of the objects that the trial of a workload needs. */
+function planSpare ({ workload, sources, consumer }: Binding, facts: Facts, plan: Plan): string[] {
+  if (workload === undefined || workload.noCanaryCause !== undefined) return []
+  // The name must also be a valid host name and label.
+  const prefix = consumer.name.slice(0, 50).replaceAll('.', '-')
+  const podName = `${prefix}-trial-${consumer.id.slice(0, 5)}`
+  const id = `${consumer.id}-spare`
+  const spare: Consumer = { ...consumer, id, role: 'spare', instance: podName }
+  plan.consumers.push(spare)
+
+  const { committed, tried, isRefused = false } = facts.feeds.get(id) ?? {}
+  if (committed === undefined) {
+    // The trial may still run, and a restart of the controller must not restart its pod.
+    const present = trialObjectsOf(facts).map(({ metadata }) => metadata.name)
+    return isRefused ? [] : present.filter((name) => name.startsWith(podName))
+  }
+  const differs = (source: Source): boolean => (
+    collectionOf(source, tried)?.digest !== collectionOf(source, committed)?.digest)
+  if (!sources.some(differs)) {
+    spare.report = { ...ready, confirms: true }
+    return []
+  }
+
+  const values = new Map(sources.map((source) => [source, collectionOf(source, tried)]))
+  const { report, action, needs } = stepOf({ workload, podName, values }, facts)
+  spare.report = report
+  if (action !== undefined) plan.actions.push(action)
+  const { rejection, readiness } = report
+  const { object } = workload
+  if (rejection !== undefined) plan.warnings.push(warning(object, 'TrialFailed', rejection))
+  if (readiness.blocked) plan.warnings.push(warning(object, 'TrialWaits', readiness.reason!))
+  return needs
+}
+
+/** Deletes the extra pods that no trial needs, and then their copies. */
+function planCleanup (needed: Set<string>, facts: Facts, plan: Plan): void {
+  const podNames = new Set(facts.objects.pods.map(({ metadata }) => metadata.name))
+  for (const object of trialObjectsOf(facts)) {
+    const { name, labels, ownerReferences } = object.metadata
+    if (needed.has(name) || isTerminating(object as Pod)) continue
+    if (object.kind !== 'Pod') {
+      if (!podNames.has(labels![marks.trialOf]!)) plan.actions.push(deletionOf(object))
+      continue
+    }
+    const about = { kind: 'Deployment', metadata: ownerReferences![0]! } as const
+    const message = `deleted the extra pod ${name}`
+    const notice = { about, type: 'Normal', reason: 'TrialEnded', message } as const
+    plan.actions.push({ ...deletionOf(object), notice })
+  }
+}
+
+/** A person can copy the label, for example to debug a pod, but then leaves out the owner. */
+function trialObjectsOf ({ objects }: Facts): Array<Stored & Pick<Pod, 'metadata'>> {
+  return [...objects.pods, ...objects.data].filter(({ metadata }) => (
+    metadata.labels?.[marks.trialOf] !== undefined &&
+    metadata.ownerReferences?.[0]?.kind === 'Deployment'))
+}

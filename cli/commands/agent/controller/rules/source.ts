@@ -1,0 +1,214 @@
+/* A source is a ConfigMap or a Secret with the annotation. The controller writes its data. */
+import { shortList } from '../../../../../lib/amounts.ts'
+import { targetOf, type Target } from '../../../../api/target.ts'
+import { isDangerous, isText } from '../../variables.ts'
+import {
+  digestOf, fieldManager, formatPairs, idOf, labelOf, marks, parsePairs, type Action,
+  type Collection, type DataObject, type Facts, type Value,
+} from './types.ts'
+
+/** As the object has it, and so in Base64 for a Secret. */
+export type Data = Map<string, string>
+
+/** A workload that reads a source. */
+export interface Reader {
+  label: string
+  uid: string
+  requiredKeys: string[]
+}
+
+/** The way from the present data to the committed values. With no field, both are equal. */
+export interface Progress {
+  action?: Action
+  /** Says why the values cannot be written. */
+  fault?: string
+  /** Says why they cannot be written now. */
+  obstacle?: string
+}
+
+/** These managers stand for no manifest, so they never write a key again. */
+const formerManagers = ['kubectl-create', 'before-first-apply']
+
+/** With these statuses, the API server refuses the content of an object. */
+const refusals = [400, 413, 422]
+
+export class Source {
+  readonly object: DataObject
+  readonly label: string
+  /** Undefined if the annotation is invalid. */
+  readonly target: Target | undefined
+  readonly readers: Reader[] = []
+  /** The hash of the last write of the controller. Undefined if the data has changed since. */
+  readonly writtenHash: string | undefined
+  readonly #data: Data
+  readonly #annotations: Record<string, string>
+  /** The keys that the controller has written or shares. */
+  readonly #ownKeys: Set<string>
+  /**
+   * By the UID of a reader: the hash of the data before the controller first changed it. A pod
+   * template needs no hash for this data, so neither the start nor an undo restarts its pods.
+   */
+  readonly #firstHashes: Map<string, string>
+
+  constructor (object: DataObject) {
+    this.object = object
+    this.label = labelOf(object)
+    this.#annotations = object.metadata.annotations!
+    this.target = targetOf(this.#annotations[marks.collection]!.trim())
+    this.#data = new Map(Object.entries(object.data ?? {}))
+    this.#ownKeys = new Set(this.#keysOf((manager) => manager === fieldManager))
+    this.#firstHashes = parsePairs(this.#annotations[marks.firstHashes])
+    const hash = this.#hashOf([...this.#data].filter(([key]) => this.#ownKeys.has(key)))
+    this.writtenHash = hash === this.#annotations[marks.hash] ? hash : undefined
+  }
+
+  firstHashOf (readerUid: string): string | undefined {
+    return this.#firstHashes.get(readerUid)
+  }
+
+  /** Returns the keys that the controller writes. A ConfigMap gets no sealed value. */
+  dataOf ({ values }: Collection): Data {
+    const isSecret = this.object.kind === 'Secret'
+    const data: Data = new Map()
+    for (const [key, { text, isSealed }] of values) {
+      if (isSecret) data.set(key, Buffer.from(text).toString('base64'))
+      else if (!isSealed) data.set(key, text)
+    }
+    return data
+  }
+
+  /** Returns the whole data of the object after a write of these values. */
+  wholeDataOf (collection: Collection): Data {
+    const foreign = [...this.#data].filter(([key]) => !this.#ownKeys.has(key))
+    return new Map([...foreign, ...this.dataOf(collection)])
+  }
+
+  /** Says why no pod may get these values. */
+  faultOf (collection: Collection | undefined): string | undefined {
+    if (collection === undefined) return `the collection does not exist, so ${this.label} stays`
+    if (this.object.immutable === true) return `${this.label} is immutable. Use a mutable one.`
+    const data = this.dataOf(collection)
+    for (const key of data.keys()) {
+      const fault = this.#faultOfValue(key, collection.values.get(key)!)
+      if (fault !== undefined) return `the key ${JSON.stringify(key)} ${fault}`
+    }
+    const removed = this.#changedKeysOf(data).filter((key) => !data.has(key))
+    for (const { label, requiredKeys } of this.readers) {
+      const missed = removed.find((key) => requiredKeys.includes(key))
+      if (missed === undefined) continue
+      return `the pods of ${label} cannot start without the key ${JSON.stringify(missed)}`
+    }
+    return undefined
+  }
+
+  /** Says which of the keys another program declares. It would write its own values again. */
+  conflictOf (keys: Iterable<string>): string | undefined {
+    const asked = new Set(keys)
+    for (const { manager } of this.object.metadata.managedFields ?? []) {
+      if (manager === fieldManager || formerManagers.includes(manager!)) continue
+      const shared = this.#keysOf((each) => each === manager).filter((key) => asked.has(key))
+      if (shared.length === 0) continue
+      return `${manager} also sets ${shortList(shared)} in ${this.label}, and the controller ` +
+        'overwrites no other program. Remove these keys from the manifest, or from the object.'
+    }
+    return undefined
+  }
+
+  /** Like `conflictOf`, for the keys that a write of these values would change. */
+  conflictWith (collection: Collection): string | undefined {
+    return this.conflictOf(this.#changedKeysOf(this.dataOf(collection)))
+  }
+
+  progressTo (collection: Collection | undefined, facts: Facts): Progress {
+    const fault = this.faultOf(collection)
+    if (fault !== undefined) return { fault }
+    const data = this.dataOf(collection!)
+    const claim = this.#claimOf(data)
+    if (claim !== undefined) return progressOf(claim, facts)
+    const conflict = this.conflictWith(collection!)
+    if (conflict !== undefined) return { fault: conflict }
+    return this.writtenHash === this.#hashOf(data) ? {} : progressOf(this.#writeOf(data), facts)
+  }
+
+  #faultOfValue (key: string, { text, fault }: Value): string | undefined {
+    if (fault !== undefined) return `is sealed: ${fault}`
+    const allowed = this.#annotations[marks.allow]?.split(',').map((name) => name.trim()) ?? []
+    if (isDangerous(key) && !allowed.includes(key)) {
+      return `could take over the program. Delete it, or add it to ${marks.allow} of ${this.label}.`
+    }
+    if (isText(text)) return undefined
+    return 'contains a null character or invalid Unicode. Encode it, for example with Base64.'
+  }
+
+  /**
+   * Shares the keys that already have their values. They then stay when server-side apply removes
+   * them from a manifest. A patch makes no owner of a field that it does not change.
+   */
+  #claimOf (data: Data): Action | undefined {
+    const isNew = ([key, text]: [string, string]): boolean => (
+      !this.#ownKeys.has(key) && data.get(key) === text)
+    const present = [...this.#data]
+    if (!present.some(isNew)) return undefined
+    const claimed = present.filter((entry) => isNew(entry) || this.#ownKeys.has(entry[0]))
+    const { kind, metadata: { name, uid, resourceVersion } } = this.object
+    const body = { metadata: { name, uid, resourceVersion }, data: Object.fromEntries(claimed) }
+    return { verb: 'apply', kind, name, body }
+  }
+
+  #writeOf (data: Data): Action {
+    const { kind, metadata: { name, resourceVersion } } = this.object
+    const changed = this.#changedKeysOf(data)
+    const hash = this.#hashOf(data)
+    const previous = this.#annotations[marks.hash] ?? 'unmanaged'
+    const annotations: Record<string, string | null> = { [marks.hash]: hash }
+    // If only the object has lost its data, the pods still have the right values.
+    if (changed.length > 0 && previous !== hash) {
+      annotations[marks.firstHashes] = formatPairs(
+        this.readers.map(({ uid }) => [uid, this.firstHashOf(uid) ?? previous]))
+    }
+    const patch = Object.fromEntries(changed.map((key) => [key, data.get(key) ?? null]))
+    const origin = this.#annotations[marks.collection]
+    const message = changed.length === 0
+      ? `the data already has the values of ${origin}`
+      : `wrote the values of ${origin}, which has changed ${shortList(changed)}`
+    return {
+      verb: 'patch',
+      kind,
+      name,
+      body: { metadata: { resourceVersion, annotations }, data: patch },
+      notice: { about: this.object, type: 'Normal', reason: 'Synchronized', message },
+    }
+  }
+
+  #changedKeysOf (data: Data): string[] {
+    const keys = new Set([...data.keys(), ...this.#ownKeys])
+    return [...keys].filter((key) => data.get(key) !== this.#data.get(key))
+  }
+
+  /** https://kubernetes.io/docs/reference/using-api/server-side-apply/#field-management */
+  #keysOf (isSelected: (manager: string | undefined) => boolean): string[] {
+    return (this.object.metadata.managedFields ?? [])
+      .filter(({ manager }) => isSelected(manager))
+      .flatMap(({ fieldsV1 }) => Object.keys(fieldsV1?.['f:data'] ?? {}))
+      .flatMap((field) => field.startsWith('f:') ? field.slice('f:'.length) : [])
+  }
+
+  #hashOf (data: Iterable<[string, string]>): string {
+    return saltedHashOf(this.object, data)
+  }
+}
+
+/** All readers of pods see the hash. Without the UID of a Secret, they cannot guess its values. */
+export function saltedHashOf (object: DataObject, data: Iterable<[string, string]>): string {
+  const salt = object.kind === 'Secret' ? object.metadata.uid : ''
+  return digestOf([salt, [...data].sort(([a], [b]) => a < b ? -1 : 1)])
+}
+
+/** Adds the result of the last attempt to an action that writes data. */
+export function progressOf (action: Action, { failures }: Facts): Progress {
+  const failure = failures.get(idOf(action))
+  if (failure === undefined) return { action }
+  const reason = `cannot write the ${action.kind}: ${failure.message}`
+  if (refusals.includes(failure.status)) return { action, fault: reason }
+  return { action, obstacle: reason }
+}

@@ -1,0 +1,159 @@
+/* The input and the result of `decide`. */
+import { hash } from 'node:crypto'
+import type {
+  CoreV1Event, V1ConfigMap, V1DaemonSet, V1Deployment, V1PersistentVolumeClaim, V1Pod, V1Secret,
+  V1StatefulSet,
+} from '@kubernetes/client-node'
+import type { Readiness } from '../../../../../clients/node/src/readiness.ts'
+import type { Kind } from '../kubernetes/api.ts'
+
+/** The annotations, and the label `trialOf`. docs/start/deployment.md describes them. */
+export const marks = {
+  collection: 'changewell.io/collection',
+  allow: 'changewell.io/allow',
+  canary: 'changewell.io/canary',
+  readyTimeout: 'changewell.io/ready-timeout',
+  hash: 'changewell.io/hash',
+  firstHashes: 'changewell.io/first-hashes',
+  hashes: 'changewell.io/hashes',
+  trialOf: 'changewell.io/trial-of',
+}
+
+/** The name under which the controller owns fields. */
+export const fieldManager = 'changewell'
+
+/** The fields that each stored object has. */
+export interface Stored {
+  kind: Kind
+  metadata: { name: string, uid: string }
+}
+
+export type DataObject = V1ConfigMap & V1Secret & Stored
+export type WorkloadObject = V1Deployment & V1StatefulSet & V1DaemonSet & Stored
+export type Pod = V1Pod & Stored
+
+export interface Objects {
+  /** The ConfigMaps and Secrets with the annotation, and the copies for extra pods. */
+  data: DataObject[]
+  workloads: WorkloadObject[]
+  pods: Pod[]
+  claims: V1PersistentVolumeClaim[]
+  /** The warnings about pods. Only an event says why a probe has failed. */
+  events: CoreV1Event[]
+}
+
+export interface Value {
+  /** As a variable or a file has it. Opened if it is sealed. */
+  text: string
+  isSealed: boolean
+  /** Says why a sealed value cannot be opened. */
+  fault?: string
+}
+
+export interface Collection {
+  values: Map<string, Value>
+  /** Equal for equal stored values. */
+  digest: string
+}
+
+/** The present state of the replica of one consumer. */
+export interface Feed {
+  revision: number
+  /** A node confirms the values. */
+  isCurrent: boolean
+  /** By name. Absent until the replica has opened, and while the cluster refuses it. */
+  committed?: Map<string, Collection>
+  /** Like `committed`, with the values of the trial. */
+  tried?: Map<string, Collection>
+  /** The cluster has refused the replica, so no trial will arrive. */
+  isRefused?: boolean
+  /** Says why the replica has not been current for a while. */
+  problem?: string | undefined
+}
+
+export interface Facts {
+  namespace: string
+  now: number
+  objects: Objects
+  /** By the id of the consumer. */
+  feeds: ReadonlyMap<string, Feed>
+  /** The last errors, by `idOf` their action. A status of 0 means that there was no response. */
+  failures: ReadonlyMap<string, { status: number, message: string }>
+}
+
+export interface Report {
+  readiness: Readiness
+  /** The consumer runs with the values of its feed. */
+  confirms?: true
+  /** Says why it cannot. */
+  rejection?: string
+}
+
+export interface Consumer {
+  /** Stays the same after a restart of the controller. */
+  id: string
+  role: 'workload' | 'spare'
+  tenant: string
+  collections: string[]
+  name: string
+  instance: string
+  /** Absent if the last report still holds. */
+  report?: Report | undefined
+}
+
+/** Becomes an event of Kubernetes, and a line in the log. */
+export interface Notice {
+  about: Stored
+  type: 'Normal' | 'Warning'
+  reason: string
+  message: string
+}
+
+/** A request with a precondition, so that it does no harm if the facts were out of date. */
+export interface Action {
+  verb: 'create' | 'patch' | 'apply' | 'delete'
+  kind: Kind
+  name: string
+  body: object
+  /** Follows a success. */
+  notice?: Notice
+}
+
+export interface Plan {
+  /** The consumers that should exist. */
+  consumers: Consumer[]
+  actions: Action[]
+  /** The problems that exist now. */
+  warnings: Notice[]
+}
+
+export function idOf ({ verb, kind, name, body }: Action): string {
+  return digestOf([verb, kind, name, body])
+}
+
+export function digestOf (value: unknown): string {
+  return hash('sha256', JSON.stringify(value)).slice(0, 16)
+}
+
+/** Returns a name as kubectl takes it, such as `deployment/web`. */
+export function labelOf ({ kind, metadata }: Stored): string {
+  return `${kind.toLowerCase()}/${metadata.name}`
+}
+
+export function warning (about: Stored, reason: string, message: string): Notice {
+  return { about, type: 'Warning', reason, message }
+}
+
+export function deletionOf ({ kind, metadata: { name, uid } }: Stored): Action {
+  return { verb: 'delete', kind, name, body: { preconditions: { uid } } }
+}
+
+/** Reads an annotation such as `a=1,b=2`. */
+export function parsePairs (text = ''): Map<string, string> {
+  return new Map([...text.matchAll(/([^,=]+)=([^,=]+)/g)].map(([, key, value]) => [key!, value!]))
+}
+
+/** Returns null for no pairs, which removes the annotation in a patch. */
+export function formatPairs (pairs: Iterable<[string, string | number]>): string | null {
+  return [...pairs].map((pair) => pair.join('=')).sort().join() || null
+}
