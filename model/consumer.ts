@@ -28,6 +28,8 @@ export interface Probe extends Readiness {
   recoveredAt: number
   /** It has become ready. */
   readyAt: number
+  /** Only for a workload: it has become unready again, without having been ready in between. */
+  relapsedAt?: number
 }
 
 /** A signal from outside has ended the process, or the program has ended by itself after a good start. */
@@ -156,8 +158,9 @@ export function consumerProblem ({ state, revision, rejected, revoked, readiness
 }
 
 /** Describes a process that is not ready. The text comes from a reader, so escape it. */
-export function readinessText ({ state, reason }: Readiness): string {
-  return `${state === 'starting' ? 'is starting' : 'is not ready'}${reason ? `: ${reason}` : ''}`
+export function readinessText ({ state, reason, blocked }: Readiness): string {
+  const starting = blocked === true ? 'is waiting' : 'is starting'
+  return `${state === 'starting' ? starting : 'is not ready'}${reason ? `: ${reason}` : ''}`
 }
 
 /** The reason comes from a reader, so escape the text. */

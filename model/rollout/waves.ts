@@ -7,6 +7,8 @@ export interface Size {
   size: number
   /** The number of its processes that have the trial. */
   picked: number
+  /** The number of its processes that are spares. They get the trial first. The default is 0. */
+  spares?: number
   /** No protection demands stages for its tenant. */
   isCheap: boolean
 }
@@ -31,7 +33,7 @@ const holdSecondsMax = 10
 /**
  * Returns the next wave, or null if the goal is reached. One process comes first, then one of each
  * program, and then at most a quarter of each program at a time. Cheap programs reach the goal
- * before the others start.
+ * before the others start. All spares of a program get the trial, even beyond the goal.
  *
  * @param hasPassed true after the stages, if one of them has passed
  */
@@ -50,16 +52,17 @@ export function nextWave (programs: readonly Size[], goal: Goal, hasPassed = fal
     return { counts: programs.map((program) => counts.get(program) ?? 0), isLong: false }
   }
 
-  // The very first canary is in the largest program, which can spare it best.
   const isFirst = running.every(isUntried)
-  const chosen = new Set(isFirst ? [largestOf(untried)] : untried)
+  const chosen = new Set(isFirst ? [leaderOf(untried)] : untried)
   const completesCheap = ofCheap.size > 0 && chosen.size === cheap.filter(isUntried).length
   const leads = isFirst && running.length > 1 && !hasPassed
   // The programs with a single process share one long time, after their last quarter.
   const hasNextQuarter = [...chosen].every(isSingle) &&
     running.some((program) => isUntried(program) && !chosen.has(program))
   const isLong = leads || completesCheap || (typeof goal !== 'number' && !hasNextQuarter)
-  return { counts: programs.map((program) => chosen.has(program) ? 1 : 0), isLong }
+  const canariesOf = ({ spares = 0 }: Size): number => isFirst ? 1 : Math.max(1, spares)
+  const firstCounts = programs.map((program) => chosen.has(program) ? canariesOf(program) : 0)
+  return { counts: firstCounts, isLong }
 }
 
 /** Returns the time for which a wave must be healthy before the next one, or the last write. */
@@ -97,11 +100,11 @@ function countsOfSingles (programs: Size[], percent: number): Counts {
   return new Map(untried.slice(0, count).map((program) => [program, 1]))
 }
 
-function countOf ({ size, picked }: Pick<Size, 'size' | 'picked'>, goal: Goal): number {
+function countOf ({ size, picked, spares = 0 }: Omit<Size, 'isCheap'>, goal: Goal): number {
   // Each program that has a process tries the values.
   const wanted = Math.min(size, Math.max(1, shareOf(size, goal)))
   const lacking = Math.max(0, wanted - picked)
-  return Math.min(quarterOf(size), lacking)
+  return Math.max(spares - picked, Math.min(quarterOf(size), lacking))
 }
 
 function shareOf (size: number, goal: Goal): number {
@@ -111,15 +114,21 @@ function shareOf (size: number, goal: Goal): number {
   return Math.ceil(size * goal / 100 - 1e-9)
 }
 
-function isSingle ({ size }: Size): boolean {
-  return size === 1
+function hasSpare ({ spares = 0 }: Size): boolean {
+  return spares > 0
+}
+
+/** A spare runs beside instances that keep the committed values. */
+function isSingle (program: Size): boolean {
+  return program.size === 1 && !hasSpare(program)
 }
 
 function isUntried ({ picked }: Size): boolean {
   return picked === 0
 }
 
-/** Returns the first of the largest programs. */
-function largestOf (programs: Size[]): Size {
-  return programs.reduce((largest, program) => program.size > largest.size ? program : largest)
+/** Returns the program that can best afford the very first canary. */
+function leaderOf (programs: Size[]): Size {
+  return programs.find(hasSpare) ??
+    programs.reduce((largest, program) => program.size > largest.size ? program : largest)
 }

@@ -71,12 +71,14 @@ function findDoubt (programs: Program[], { gaps }: Facts, rules: Rules): Objecti
 
   const tried = programs.filter(({ habit }) => habit !== undefined)
   const short = beyondTolerance(tried, rules, ({ state }) => state !== 'runs' && state !== 'pausing')
-  const unconfirmed = inState(all, 'late', 'unready', 'awaited').filter(({ process }) => process.values !== 'applied')
+  const unconfirmed = inState(all, 'late', 'unready', 'awaited')
+    .filter(({ state, process }) => state === 'late' || process.values !== 'applied')
   const suspects = [...new Set([...unconfirmed, ...short])]
   const isMissing = ({ process }: Standing): boolean => process.end?.how === 'missing'
   if (gaps.length > 0 || suspects.some(isMissing)) return { cause: 'incomplete', suspects }
   const present = suspects.filter(({ process }) => process.end === undefined)
-  if (present.some(({ process }) => process.probe?.state !== 'starting')) return { cause: 'late', suspects }
+  const isStarting = ({ process: { probe } }: Standing): boolean => probe?.state === 'starting' && !probe.blocked
+  if (!present.every(isStarting)) return { cause: 'late', suspects }
   if (suspects.length > 0) return { cause: present.length > 0 ? 'starting' : 'absent', suspects }
 
   const running = inState(all, 'runs')
@@ -94,13 +96,16 @@ function findDoubt (programs: Program[], { gaps }: Facts, rules: Rules): Objecti
   return { cause: 'baking', suspects: watchedMs < bakeMs ? [] : running.filter(({ isProven }) => !isProven) }
 }
 
-/** Returns the places with a fault in each program that has it in more than a quarter, or in two of three. */
+/**
+ * Returns the places with a fault in each program that has it in more than a quarter, in two of three, or in a
+ * workload, which stands for many instances.
+ */
 function beyondTolerance (programs: Program[], { isStrict }: Rules, hasFault: (each: Standing) => boolean): Standing[] {
   return programs.flatMap(({ standings }) => {
     const places = counted(standings)
     const faulty = places.filter(hasFault)
     const tolerated = isStrict === true ? 0 : Math.floor(places.length === 3 ? 1 : places.length / 4)
-    return faulty.length > tolerated ? faulty : []
+    return faulty.length > tolerated || faulty.some(({ process }) => process.isWorkload) ? faulty : []
   })
 }
 

@@ -146,6 +146,7 @@ class Examination {
   #stateOfRunning ({ values, startedAt, probe }: Process): State {
     const { now, writtenAt } = this.#facts
     if (values === 'skipped' || (values === 'superseded' && this.#rules.bakeMs > 0)) return 'replaced'
+    if (probe?.blocked === true) return 'late'
     const hasConfirmed = values === 'applied' || values === 'superseded'
     if (probe?.state === 'unready') {
       const hasRelapsed = probe.recoveredAt > Math.max(writtenAt, probe.unreadyAt - shortLifeMs)

@@ -2,17 +2,20 @@
 import { count } from '../../lib/amounts.ts'
 import { readinessText, rejectionText } from '../consumer.ts'
 import type { Standing, State } from './program.ts'
-import type { Findings } from './types.ts'
+import type { End, Findings, Process } from './types.ts'
 
 const findingsMax = 20
 const namesMax = 3
 
+type ShownState = State | 'blocked'
+
 /** The states of a clause, and its verb for one instance and for several. */
-const clauses: Array<[State[], string, string]> = [
+const clauses: Array<[ShownState[], string, string]> = [
   [['rejects'], 'rejects it', 'reject it'],
   [['loops'], 'keeps restarting', 'keep restarting'],
   [['unready'], 'is not ready', 'are not ready'],
   [['starting'], 'is starting', 'are starting'],
+  [['blocked'], 'is waiting', 'are waiting'],
   [['replaced'], 'has a later value', 'have a later value'],
   [['late'], 'does not have it yet', 'do not have it yet'],
   [['missing'], 'cannot be reached', 'cannot be reached'],
@@ -35,8 +38,9 @@ export function summaryOf (standings: Standing[]): string {
   return [`${running} of ${count(present.length, 'instance')} ${running === 1 || present.length === 1 ? 'runs' : 'run'} with it`, ...rest].join('; ')
 }
 
-function shownState ({ state, process }: Standing): State {
+function shownState ({ state, process }: Standing): ShownState {
   if (state === 'late' && process.rejected !== undefined) return 'unwell'
+  if (state === 'late' && process.probe?.blocked === true) return 'blocked'
   if (state === 'late' || state === 'starting') return process.probe?.state === 'ready' ? 'late' : process.probe?.state ?? 'late'
   return state === 'awaited' && process.end!.how === 'missing' ? 'missing' : state
 }
@@ -46,10 +50,10 @@ function listOf (names: string[]): string {
   return shown.length === 1 ? shown[0]! : `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`
 }
 
-/** Instances with a reason come first, and then those that run. */
+/** Instances with a reason come first, then those that are blocked, and then those that run. */
 export function findingsOf (standings: Standing[]): Findings {
-  const orderOf = ({ process: { rejected, end, tenant, name, instance } }: Standing): string => (
-    `${Number(rejected === undefined)}${Number(end !== undefined)} ${tenant} ${name} ${instance}`)
+  const orderOf = ({ process: { rejected, end, probe, tenant, name, instance } }: Standing): string => (
+    `${Number(rejected === undefined)}${Number(end !== undefined)}${Number(!probe?.blocked)} ${tenant} ${name} ${instance}`)
   const sorted = standings.map((each) => ({ each, order: orderOf(each) })).sort((a, b) => a.order < b.order ? -1 : 1)
   const instances = sorted.slice(0, findingsMax).map(({ each }) => {
     const { tenant, name, instance } = each.process
@@ -58,7 +62,8 @@ export function findingsOf (standings: Standing[]): Findings {
   return { count: standings.length, instances }
 }
 
-function problemOf ({ state, process: { end, probe, rejected, revision, revoked, values } }: Standing): string {
+function problemOf ({ state, process }: Standing): string {
+  const { end, probe, rejected, revision, values } = process
   if (end?.reason !== undefined) return `${state === 'loops' ? 'keeps crashing' : 'has crashed'}: ${end.reason}`
   if (state === 'loops') return 'ends again after each restart'
   if (state === 'runs') return 'has not reported since the end of the time, or has just restarted'
@@ -67,7 +72,13 @@ function problemOf ({ state, process: { end, probe, rejected, revision, revoked,
   if (isRejecting) return rejectionText(rejected, end?.how === 'failed')
   if (end === undefined && probe !== undefined && probe.state !== 'ready') return readinessText(probe)
   if (end === undefined) return values === 'applied' ? 'was already restarting before the write' : `still at revision ${revision}`
-  if (end.how === 'missing') return 'was connected to a node that is down or has restarted'
-  if (end.how === 'left') return `ended at revision ${revision}`
-  return `${revoked ? 'lost its access' : 'stopped reporting'} at revision ${revision}`
+  return absenceOf(process, end)
+}
+
+function absenceOf ({ revision, revoked, isWorkload, isSpare }: Process, { how }: End): string {
+  if (how === 'left') return `ended at revision ${revision}`
+  if (revoked) return `lost its access at revision ${revision}`
+  if (isWorkload === true || isSpare === true) return 'its controller does not report'
+  if (how === 'missing') return 'was connected to a node that is down or has restarted'
+  return `stopped reporting at revision ${revision}`
 }

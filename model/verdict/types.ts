@@ -9,7 +9,10 @@ export interface Instance {
 }
 
 export interface End {
-  /** `left` has said goodbye, and `failed` has reported an error. `missing` was on a node that is down or restarts. */
+  /**
+   * `left` has said goodbye, and `failed` has reported an error. `missing` was on a node that is down or restarts, or
+   * its controller is away.
+   */
   how: 'left' | 'failed' | 'lost' | 'missing'
   at: number
   /** Later than `at` while processes return that lost their connection at the same time. */

@@ -26,6 +26,8 @@ interface Limits {
   deadlineMs: (plan: Required<WatchPlan>, confirmedAfterMs: number | null) => number
   /** The deadline is this much later if only the last report of some consumers is missing. */
   lastReportMs: number
+  /** The deadline waits for this time in all while consumers report that they are starting. */
+  startingMsMax: number
   /** The most that counts of the time between two looks. */
   seenMsMax: number
   /** The caller interrupts the baking while the consumers are not healthy. */
@@ -51,6 +53,7 @@ const limitsByUse = {
     deadlineMs: ({ confirmMs, bakeMs }, confirmedAfterMs) => (
       confirmedAfterMs === null ? confirmMs : confirmedAfterMs + confirmMs + 3 * bakeMs),
     lastReportMs: 60_000,
+    startingMsMax: 0,
     seenMsMax: Infinity,
     canInterrupt: false,
   },
@@ -58,12 +61,15 @@ const limitsByUse = {
   stage: {
     deadlineMs: ({ bakeMs }) => Math.max(stageWaitMs, 2 * bakeMs),
     lastReportMs: 0,
+    startingMsMax: 0,
     seenMsMax: leaderSeenMsMax,
     canInterrupt: true,
   },
   'last-write': {
     deadlineMs: ({ bakeMs }) => lastWriteConfirmMs + 3 * bakeMs,
     lastReportMs: 0,
+    // A workload confirms only after it has replaced all its instances.
+    startingMsMax: 3_600_000,
     seenMsMax: leaderSeenMsMax,
     canInterrupt: false,
   },
@@ -88,6 +94,8 @@ export class Watch {
   #waitedMs = 0
   /** The part of the wait that does not count, because consumers were reconnecting. */
   #excusedMs = 0
+  /** The part that does not count because they were starting. */
+  #startingMs = 0
   /** The last look that counted as waiting. Null after an interruption. */
   #waitingAt: number | null = null
 
@@ -170,10 +178,12 @@ export class Watch {
   }
 
   /** Adds the time since the last call to the wait, unless the verdict excuses it. */
-  countWaiting (now: number, verdict: Pick<Verdict, 'isReturning'> | null): void {
+  countWaiting (now: number, verdict: Pick<Verdict, 'isReturning' | 'cause'> | null): void {
     const seenMs = this.#seenMs(this.#waitingAt, now)
     this.#waitingAt = now
-    if (this.isExcused(verdict)) this.#excusedMs += seenMs
+    const mayStart = this.#startingMs < this.#limits.startingMsMax
+    if (verdict?.cause === 'starting' && mayStart) this.#startingMs += seenMs
+    else if (this.isExcused(verdict)) this.#excusedMs += seenMs
     else this.#waitedMs += seenMs
   }
 

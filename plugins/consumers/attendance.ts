@@ -41,6 +41,9 @@ export const returnMs = 35_000
 /** A process is expected for this time while its node does not respond. It may still run with the old values. */
 const missingMs = 15 * 60_000
 
+/** The time for a controller to restart, or for another one to take over. */
+const controllerReturnMs = 120_000
+
 /** The time for a process to get from its first copy to its first report. */
 const openingMs = 10_000
 
@@ -88,7 +91,9 @@ export class Attendance {
       const presence = this.#presenceOf(key, sightings) ?? (withOpening ? this.#openingOf(key, sightings) : null)
       if (presence !== null) found.push(withTrial(presence, sightings, this.#responding))
     }
-    return withoutEarlierTokens(found)
+    const presences = withoutEarlierTokens(found)
+    for (const each of presences.filter(hasLostController)) each.end = this.#controllerAbsence(each.end!)
+    return presences
   }
 
   /**
@@ -179,6 +184,12 @@ export class Attendance {
     return { key, startedAt, reportedAt: startedAt, report, end, isOpening: true }
   }
 
+  /** The instances run without their controller, so its silence says nothing about them. */
+  #controllerAbsence ({ at, quietSince, awaitedUntil }: End): End {
+    const how = this.#now < quietSince + missingMs ? 'missing' : 'lost'
+    return { how, at, quietSince, awaitedUntil: Math.max(awaitedUntil, quietSince + controllerReturnMs) }
+  }
+
   #absenceWith (roster: Roster): End {
     const closedAt = this.#closedAt.get(roster)
     const quietSince = this.#rosters.quietSince(Math.max(closedAt ?? 0, roster.heardAt), roster)
@@ -186,6 +197,10 @@ export class Attendance {
     const isMissing = this.#now < (closedAt === undefined ? quietSince + missingMs : awaitedUntil)
     return { how: isMissing ? 'missing' : 'lost', at: roster.heardAt, quietSince, awaitedUntil }
   }
+}
+
+function hasLostController ({ report: { workload, spare, stopped }, end, revoked }: Presence): boolean {
+  return (workload === true || spare === true) && end !== undefined && !stopped && !revoked
 }
 
 function endAt (how: End['how'], at: number): End {
@@ -243,15 +258,18 @@ function probeOf ({ report }: Sighting, sightings: Sightings): Probe | undefined
   const lasting = starts.filter((start) => start >= wellAt)
   const isUnready = report!.readiness.state === 'unready' && lasting.length > 0
   const unreadyAt = isUnready ? Math.min(...lasting) : lastOf(starts)
-  return { ...report!.readiness, unreadyAt, recoveredAt, readyAt: lastOf(all.map((each) => each.readyAt)) }
+  const readyAt = lastOf(all.map((each) => each.readyAt))
+  const probe: Probe = { ...report!.readiness, unreadyAt, recoveredAt, readyAt }
+  if (report!.workload === true) probe.relapsedAt = lastOf(all.map((each) => each.relapsedAt))
+  return probe
 }
 
 /** A new identity does not make a new process. */
 function withoutEarlierTokens (all: Presence[]): Presence[] {
   const identities = new Set(all.map(({ report }) => report.identity))
   if (identities.size === 1 || !all.some(({ end }) => end?.how === 'lost')) return all
-  const runOf = ({ report: { streamKey, tenants, name, instance } }: Presence): string => (
-    JSON.stringify([streamKey?.split(' ', 2)[1], tenants.at(-1), name, instance]))
+  const runOf = ({ report: { streamKey, tenants, name, instance, spare } }: Presence): string => (
+    JSON.stringify([streamKey?.split(' ', 2)[1], tenants.at(-1), name, spare ?? instance]))
   const newest = new Map<string, Presence>()
   return all.sort((a, b) => b.reportedAt - a.reportedAt).filter((presence) => {
     const run = runOf(presence)

@@ -32,8 +32,8 @@ export async function processesOf (
 ): Promise<Process[]> {
   const { database, tail: { lastRevision } } = context
   const { since, until, collection } = write
-  const readers = presences.filter(({ report: { collections } }) => (
-    collection === undefined || collections?.includes(collection) !== false))
+  const readers = presences.filter(({ report: { collections, spare } }) => (
+    spare !== true && (collection === undefined || collections?.includes(collection) !== false)))
   const slices = new Slices()
   const processes: Process[] = []
   for (const group of groupsOf(readers, ({ report }) => report, lastRevision)) {
@@ -50,7 +50,9 @@ export async function processesOf (
       const values = await valuesOf(presence, survey, write)
       if (values === null) continue
       const { probe } = presence
-      const isLate = values === 'late' && end === undefined
+      // A workload that fails with one write can still lack an earlier one, or all after a restart of its controller.
+      const isFailingWorkload = report.workload === true && probe?.state === 'unready'
+      const isLate = values === 'late' && end === undefined && !isFailingWorkload
       const canBeStuck = isLate && startedAt < writtenAt - stuckMs && probe?.state !== 'starting'
       const isStuck = canBeStuck && await survey.lacksChangeBefore(report, write.writtenAt - stuckMs)
       // Its timeout can end after the write, although an earlier change has started it.
@@ -108,7 +110,8 @@ async function valuesOf (
 
 function wasUnready (probe: Probe | undefined, writtenAt: number): boolean {
   if (probe === undefined || probe.unreadyAt >= writtenAt) return false
-  return probe.state === 'unready' || probe.recoveredAt > writtenAt
+  const hasRelapsedSince = (probe.relapsedAt ?? -Infinity) > writtenAt
+  return (probe.state === 'unready' && !hasRelapsedSince) || probe.recoveredAt > writtenAt
 }
 
 function wasRejecting ({ report: { rejected, firstRejected = Infinity }, recovery }: Presence, since: number): boolean {

@@ -48,8 +48,9 @@ export class Failures {
     this.#timeOf = timeOf
   }
 
-  async find (presences: Presence[], moment: Moment): Promise<FailingPrograms> {
+  async find (all: Presence[], moment: Moment): Promise<FailingPrograms> {
     const { now, gaps } = moment
+    const presences = all.filter(canFail)
     for (const [program, at] of this.#crashedAt) if (at < now - recentMs) this.#crashedAt.delete(program)
     const isSuspect = (each: Presence): boolean => (
       each.report.rejected !== undefined || (each.end?.at ?? 0) > now - recentMs || staysUnready(each, now))
@@ -133,6 +134,11 @@ export class Failures {
       throw error
     })
   }
+}
+
+/** A spare has only trials, and the instances of a workload outlive the reports of its controller. */
+function canFail ({ report: { spare, workload, failed }, end }: Presence): boolean {
+  return spare !== true && (workload !== true || end === undefined || failed === true)
 }
 
 /** The rollout reports the instances that are unready with its trial. */

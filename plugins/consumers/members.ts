@@ -66,7 +66,7 @@ export async function membersOf (presences: Presence[], context: Omit<ReadingCon
         revoked,
         inherit,
         collections,
-        pick,
+        pick: report.workload === true ? undefined : pick,
         trial,
         refused,
         // A process that hangs does not learn of the end of its trial.

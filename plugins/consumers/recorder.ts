@@ -53,7 +53,7 @@ export class Recorder {
     if (previous !== undefined && previous.revision !== report.revision) {
       sighting.trail = [...trail.slice(1 - trailMax), previous.revision]
     }
-    noteReadiness(sighting, report, at)
+    noteReadiness(sighting, report.workload === true ? this.#newestOf(sighting) : sighting, report, at)
     sighting.report = withFirstRejected(report, previous)
     sighting.reportedAt = at
     sighting.endedAt = report.stopped ? at : undefined
@@ -164,6 +164,12 @@ export class Recorder {
     Object.assign(sighting, { startedAt: at, report: undefined, recovery: undefined, trail: [] })
   }
 
+  /** Returns the sighting of any node that has the last report of a process. */
+  #newestOf (own: Sighting): Sighting {
+    const all = [...this.#rosters.processes.get(own.key)?.values() ?? []]
+    return all.reduce((newest, each) => each.report && each.reportedAt > newest.reportedAt ? each : newest, own)
+  }
+
   #setReporting (sighting: Sighting, isAuthorized: (() => boolean) | null): void {
     const before = this.#reporting.size
     if (isAuthorized === null) this.#reporting.delete(sighting)
@@ -188,13 +194,22 @@ export class Recorder {
   }
 }
 
-/** Call this before the sighting gets the report. */
-function noteReadiness (sighting: Sighting, { readiness }: Report, at: number): void {
-  const before = sighting.report?.readiness?.state
+/**
+ * Call this before the sighting gets the report.
+ *
+ * @param last the sighting whose times it continues. A workload can change its state and its node at once.
+ */
+function noteReadiness (sighting: Sighting, last: Sighting, { readiness, workload }: Report, at: number): void {
+  if (last !== sighting) {
+    const { unreadyAt, recoveredAt, readyAt, relapsedAt } = last
+    Object.assign(sighting, { unreadyAt, recoveredAt, readyAt, relapsedAt })
+  }
+  const before = last.report?.readiness?.state
   const state = readiness?.state
   if (state === before) return
   const { unreadyAt = -Infinity, readyAt = -Infinity } = sighting
   if (state === 'unready' && unreadyAt <= readyAt) sighting.unreadyAt = at
+  else if (state === 'unready' && workload === true) sighting.relapsedAt = at
   if (before === 'unready') sighting.recoveredAt = at
   // A first report can come from a process that was ready at another node.
   if (state === 'ready' && before !== undefined) sighting.readyAt = at

@@ -37,6 +37,7 @@ export interface Sighting {
   unreadyAt?: number | undefined
   recoveredAt?: number | undefined
   readyAt?: number | undefined
+  relapsedAt?: number | undefined
 }
 
 /** The processes that one run of one node has seen. Only that run changes it. */
@@ -79,7 +80,7 @@ export function isReporting ({ report, endedAt }: Sighting): boolean {
 
 /** Converts the times of a sighting to another clock. */
 export function shifted (sighting: Sighting, offsetMs: number): Sighting {
-  const { startedAt, reportedAt, streamAt, endedAt, trialAt, unreadyAt, recoveredAt, readyAt } = sighting
+  const { startedAt, reportedAt, streamAt, endedAt, trialAt, unreadyAt, recoveredAt, readyAt, relapsedAt } = sighting
   const shift = (time: number | undefined): number | undefined => time === undefined ? undefined : time + offsetMs
   return Object.assign({}, sighting, {
     startedAt: startedAt + offsetMs,
@@ -90,5 +91,6 @@ export function shifted (sighting: Sighting, offsetMs: number): Sighting {
     unreadyAt: shift(unreadyAt),
     recoveredAt: shift(recoveredAt),
     readyAt: shift(readyAt),
+    relapsedAt: shift(relapsedAt),
   })
 }

@@ -30,8 +30,9 @@ export async function surveyConsumers (
       if (slices.isOver) await slices.next()
       const progress = await survey.progressOf(range.since === undefined ? report : withoutRefusal(report))
       if (progress === null || isJobWithoutWrite(report, progress, range)) continue
-      // No write can be late for a consumer that has failed before it, or for a job, whose next run gets it.
-      if (report.job === true || hasFailedBefore(report, range.since)) progress.lag = { count: 0, first: undefined }
+      // No write can be late for a spare, a consumer that has failed before it, or a job, whose next run gets it.
+      const needsWrite = !report.job && !report.spare && !hasFailedBefore(report, range.since)
+      if (!needsWrite) progress.lag = { count: 0, first: undefined }
       consumers.push(consumerOf(report, tenant, progress, now))
     }
   }
@@ -54,12 +55,23 @@ export function groupsOf<Item> (items: Item[], reportOf: (item: Item) => Report,
 
 /** Returns the newest report of each listed consumer. */
 function listed (reports: AgedReport[], { since, until }: SurveyRange): AgedReport[] {
-  const newest = new Map(reports.sort((a, b) => b.ageMs - a.ageMs).map((report) => [keyOf(report), report]))
-  const present = [...newest.values()].filter((report) => !hasLeft(report))
+  const newest = new Map(reports.sort((a, b) => b.ageMs - a.ageMs).map((report) => [listKeyOf(report), report]))
+  const selectsWrite = since !== undefined || until !== undefined
+  const isHiddenSpare = (report: Report): boolean => report.spare === true && (selectsWrite || isIdle(report))
+  const present = [...newest.values()].filter((report) => !hasLeft(report) && !isHiddenSpare(report))
   if (!present.some((report) => hasFailedBefore(report, since ?? until))) return present
   // The `--wait` of older releases would wait for an instance that has failed before the write, and has been replaced.
   const running = new Set(present.filter((report) => !report.stopped && !isSilent(report)).map(programOf))
   return present.filter((report) => !hasFailedBefore(report, since ?? until) || !running.has(programOf(report)))
+}
+
+/** A spare has another instance in each trial. */
+function listKeyOf (report: Report): string {
+  return (report.spare === true ? report.streamKey : undefined) ?? keyOf(report)
+}
+
+function isIdle ({ trial, rejected, readiness }: Report): boolean {
+  return trial === undefined && rejected === undefined && (readiness?.state ?? 'ready') === 'ready'
 }
 
 /** The `--wait` of older releases must neither wait for such a job, nor take it for a confirmation. */

@@ -86,14 +86,15 @@ export class Budget {
     for (const crew of crews) {
       const units = unitsOf(crew)
       if (units.length === 0) continue
-      const running = [...crew.units.values()].filter(isRunning)
+      const running = [...crew.units.values()].filter((unit) => isRunning(unit) && !isSpare(unit))
       const restarting = this.#restartingOf(running, partsByPick(trials, crew.program))
       const size = Math.max(running.length, crew.places.length + crew.free.length)
       let room = quarterOf(size) - restarting.size
       for (const unit of units) {
         // A process that is already restarting takes no further room.
-        if (!restarting.has(unit)) room--
-        const fits = restarting.has(unit) || room >= 0
+        const needsRoom = !restarting.has(unit) && !isSpare(unit)
+        if (needsRoom) room--
+        const fits = !needsRoom || room >= 0
         if (fits) fitting.add(unit.pick)
         else waiting.add(unit.pick)
       }
@@ -140,6 +141,11 @@ export class Budget {
       if (seenAt < seenSince) this.#restarts.delete(key)
     }
   }
+}
+
+/** A spare is an addition to its program, so its start takes no instance away. */
+function isSpare ({ head }: Unit): boolean {
+  return head.isSpare === true
 }
 
 /** @param given the parts of the trial that the process should have */

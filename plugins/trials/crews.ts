@@ -43,6 +43,10 @@ export interface Crew {
   opening: Unit[]
   /** Running without a place, and unable to get one. They get only the last write. */
   untried: Array<{ member: Member, cause: UntriedCause }>
+  /** The running workloads for which a spare tries the values. They are not in `untried`. */
+  represented: Member[]
+  /** The workload or the spare is missing, and no other one runs instead. */
+  lacksController: boolean
   /** No process runs, but a well one is probably about to reconnect. */
   isReconnecting: boolean
   /** No process can get the trial now, but some have only just become unready. */
@@ -82,6 +86,15 @@ export function isRunning (unit: Unit | undefined): boolean {
   return unit !== undefined && unit.head.end === undefined
 }
 
+export function countSpares (units: Array<Unit | undefined>): number {
+  return units.filter((unit) => unit?.head.isSpare).length
+}
+
+/** Returns a sentence that says why the state of a crew with `lacksController` is unknown. */
+export function controllerGapOf ({ sample: { name, tenant } }: Crew): string {
+  return `The controller of ${name} in ${tenant} does not report.`
+}
+
 /** Gives each stored place of one program to the crew that has its process. */
 function assignPlaces (crews: Crew[], storedPlaces: string[]): void {
   for (const stored of storedPlaces) {
@@ -107,7 +120,11 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
   const running = control.filter(({ end }) => end === undefined)
   const examined = examineAt(control, now, now)
 
-  const untried = untriedOf(running, examined, oversized)
+  const workloads = members.filter(({ isWorkload }) => isWorkload)
+  const spares = members.filter(({ isSpare }) => isSpare)
+  const hasSpare = spares.some(({ end }) => end === undefined || end.how === 'missing')
+  const isRepresented = ({ isWorkload }: Member): boolean => hasSpare && isWorkload === true
+  const untried = untriedOf(running.filter((each) => !isRepresented(each)), examined, oversized)
   // One untried member excludes its whole unit, because forks get a trial together.
   const excluded = new Set(untried.map(({ member }) => member.pick))
   const units = unitsOf(members)
@@ -125,12 +142,19 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
     free: fit.filter(({ head }) => !head.isOpening).sort(byPreference),
     opening: fit.filter(({ head }) => head.isOpening),
     untried,
+    represented: running.filter(isRepresented),
+    lacksController: areMissing(workloads) || areMissing(spares),
     isReconnecting: running.length === 0 && expectsReturn(examined, now),
     mayRecover: fit.length === 0 && running.some(isNewlyUnready),
     isDisturbed: hasFailures(others, startedAt, habit),
     isScaledToZero: running.length === 0 && haveLeftTogether(members, startedAt),
     habit,
   }
+}
+
+function areMissing (members: Member[]): boolean {
+  const isAnyRunning = members.some(({ end }) => end === undefined)
+  return !isAnyRunning && members.some(({ end }) => end!.how === 'missing')
 }
 
 /** The control group shows the usual life of a program. An end with a trial says nothing of it. */
@@ -257,6 +281,7 @@ function headRankOf ({ startedAt, end }: Member): number {
 
 /** Sorts the best canary first. */
 function byPreference (a: Unit, b: Unit): number {
+  if (a.head.isSpare !== b.head.isSpare) return a.head.isSpare === true ? -1 : 1
   const rankDifference = canaryRankOf(a.head) - canaryRankOf(b.head)
   if (rankDifference !== 0) return rankDifference
   // A scale-down removes new processes first, so an old one is more likely to stay.

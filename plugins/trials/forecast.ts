@@ -9,7 +9,7 @@ import {
   partsOf, programsListedMax, type InstanceState, type UntriedCause,
 } from '../../model/trial.ts'
 import type { Member } from '../consumers/members.ts'
-import type { Crew } from './crews.ts'
+import { controllerGapOf, countSpares, type Crew } from './crews.ts'
 import { cheapCrewsOf, crewsOfStage } from './stage-scope.ts'
 import type { TrialView } from './trial-view.ts'
 import {
@@ -67,6 +67,7 @@ export interface ShownForecast extends Forecast {
 /** One crew while the forecast plays the rollout. */
 interface Row extends Size {
   crew: Crew
+  spares: number
   /** The first stage with a ring that contains the crew. Undefined if only trials reach it. */
   ringStage: Stage | undefined
   /** The value of `picked` at the end of each stage so far. */
@@ -88,13 +89,14 @@ export async function forecastFor (
   const isVisible = ({ tenant }: ProgramNames): boolean => access.of(request).can('read', tenant)
   const programs = forecast.programs.filter(isVisible)
   const untried = forecast.untried.filter(isVisible)
+  const away = view.crews.filter((crew) => crew.lacksController && isVisible(crew.sample))
   return {
     programs: programs.slice(0, programsListedMax),
     programCount: programs.length,
     untried: untried.slice(0, programsListedMax),
     untriedCount: untried.length,
     seconds: forecast.seconds,
-    gaps: view.gaps,
+    gaps: [...view.gaps, ...away.slice(0, 1).map(controllerGapOf)],
   }
 }
 
@@ -153,16 +155,18 @@ function forecastOf (
 export function instancesOf ({ crews, part = '' }: TrialView): Instance[] {
   const instances: Instance[] = []
   function add (member: Member, state: InstanceState): void {
-    const { tenant, name, instance, probe, end, isJob: job, isWorkload: workload, isSpare: spare } = member
+    const { tenant, name, instance, probe, end } = member
+    const { isJob: job, isWorkload: workload, isSpare: spare } = member
     const readiness = end === undefined ? probe : undefined
     instances.push({ tenant, name, instance, state, readiness, job, workload, spare })
   }
 
-  for (const { places, free, untried } of crews) {
+  for (const { places, free, represented, untried } of crews) {
     for (const { unit } of places) {
       if (unit !== undefined) add(unit.head, stateOfPicked(unit.head, part))
     }
     for (const { head } of free) add(head, 'waiting')
+    for (const member of represented) add(member, 'waiting')
     for (const { member } of untried) add(member, 'untried')
   }
   return instances
@@ -179,7 +183,9 @@ function rowOf (crew: Crew, stages: readonly Stage[], isCheap: boolean): Row {
   let size = crew.free.length
   // The overrides of a ring also reach the processes that cannot get a trial.
   if (ringStage !== undefined) size += crew.untried.length
-  return { crew, ringStage, size, picked: 0, isCheap, pickedByStage: [] }
+  // The overrides reach a workload itself, so its spare protects nothing.
+  const spares = ringStage === undefined ? countSpares(crew.free) : 0
+  return { crew, ringStage, size, spares, picked: 0, isCheap, pickedByStage: [] }
 }
 
 function isDoneByRing ({ ringStage, picked, size }: Row): boolean {
@@ -192,16 +198,22 @@ function triedProgramsOf (rows: Row[], stages: readonly Stage[]): TriedProgram[]
   const byProgram = groupBy(tried, ({ crew }) => crew.program)
   return [...byProgram.values()].map((ownRows) => {
     const { tenant, name } = ownRows[0]!.crew.sample
+    const hasSpare = ownRows.some(({ spares }) => spares > 0)
     return {
       tenant,
       name,
       instances: sumOf(ownRows, ({ size }) => size),
       stages: stages.map((_, at) => sumOf(ownRows, ({ pickedByStage }) => pickedByStage[at]!)),
-      hasCanary: ownRows.some(({ size, ringStage }) => size > 1 || ringStage !== undefined),
+      hasCanary: hasSpare || ownRows.some(keepsOthers),
       hasProbe: ownRows.every(hasProbes),
-      hasSpare: ownRows.some(({ crew }) => crew.free.some(({ head }) => head.isSpare)),
+      hasSpare,
     }
   })
+}
+
+/** Returns true if other processes keep the committed values while the first one tries new ones. */
+function keepsOthers ({ size, ringStage }: Row): boolean {
+  return size > 1 || ringStage !== undefined
 }
 
 function hasProbes ({ crew, ringStage }: Row): boolean {

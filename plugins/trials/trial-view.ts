@@ -277,7 +277,8 @@ function hasEndedNormally ({ places, free, habit, isScaledToZero }: Crew): boole
   if (places.some(({ unit }) => unit?.head.end!.how !== 'left')) return false
   if (isScaledToZero || habit.saysGoodbye === true) return true
   return places.every(({ unit }) => {
-    const { end, trial } = unit!.head
+    const { end, trial, isSpare } = unit!.head
+    if (isSpare === true && end!.by === 'request') return true
     // If others stay, only a request explains why a canary has left.
     return trial !== undefined && (end!.by === 'request' || free.length === 0)
   })

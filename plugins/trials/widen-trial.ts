@@ -2,7 +2,7 @@ import { numberText } from '../../lib/amounts.ts'
 import { nextWave, type Goal, type Size } from '../../model/rollout/waves.ts'
 import type { PlannedWave } from '../../model/rollout/facts.ts'
 import { trialLimits, type Trial } from '../../model/trial.ts'
-import type { Crew } from './crews.ts'
+import { countSpares, type Crew } from './crews.ts'
 import { isAbandoned } from './succession.ts'
 import type { TrialView } from './trial-view.ts'
 
@@ -33,7 +33,9 @@ export function widenTrial (view: TrialView, goal: Goal, scope: WideningScope): 
     const crew = ordered[at]!
     const isCheap = scope.cheap.has(crew)
     if (scope.included?.has(crew) === false) return { size: 0, picked: 0, isCheap }
-    return { size: places.length + crews[at]!.free.length, picked: places.length, isCheap }
+    const { free } = crews[at]!
+    const spares = countSpares([...places.map(({ unit }) => unit), ...free])
+    return { size: places.length + free.length, picked: places.length, spares, isCheap }
   })
   const wave = nextWave(sizesNow(), goal, scope.hasPassed)
   if (wave === null) return { type: 'reached' }

@@ -76,7 +76,7 @@ export const list = Type.Object({
     identity: Type.Optional(Type.String({ description: 'Identity of the consumer. Absent for anonymous callers.' })),
     trials: Type.Optional(Type.Array(Type.Integer(), { description: 'Ids of the rollouts whose values the consumer runs with before their last write.' })),
     state: Type.Enum([...consumerStates], { description: '`late` if the lag is above 0, `silent` if the consumer has missed three reports or has lost its stream, and `failed` if it has ended because of an error. With `since`, `rejected` means that the selected changes caused the rejection.' }),
-    lag: Type.Integer({ description: `Number of changes that concern the consumer, and that it has not applied. At most ${lagMax}, and 0 for a job.` }),
+    lag: Type.Integer({ description: `Number of changes that concern the consumer, and that it has not applied. At most ${lagMax}, and 0 for a job or a spare.` }),
     lagSeconds: Type.Integer({ description: 'Age of the oldest of these changes.' }),
     reportedAt: Type.String({ format: 'date-time', description: 'Time of the last report.' }),
     ageSeconds: Type.Optional(Type.Number({ description: 'Age of the last report.' })),
@@ -84,7 +84,7 @@ export const list = Type.Object({
     revoked: Type.Optional(Type.Boolean({ description: 'True if the consumer is silent because its credentials can no longer read the tenant.' })),
     causedByWrite: Type.Optional(Type.Boolean({ description: 'Only with `since`: true if the selected changes caused the rejection or the failure.' })),
     replaced: Type.Optional(Type.Boolean({ description: 'Only with `since`: true if the consumer has applied later changes, and a value of the selected changes has been replaced. It may never have used this value.' })),
-  }), { description: 'Sorted in the order of `conditions`, with problems first, and then by name. With `since` or `until`, omits the jobs that run with earlier values.' }),
+  }), { description: 'Sorted in the order of `conditions`, with problems first, and then by name. Omits idle spares. With `since` or `until`, omits all spares, and the jobs that run with earlier values.' }),
   counts: Type.Object({
     rejected: Type.Integer(),
     late: Type.Integer(),

@@ -8,7 +8,7 @@ import type { Advance, Judged, Setback } from '../../../model/rollout/facts.ts'
 import { pauseFor, pauseForGaps, type Pause } from '../../../model/rollout/reasons.ts'
 import type { Timing } from '../../../model/verdict/watch.ts'
 import type { Database } from '../../../storage/database/database.ts'
-import type { Crew } from '../../trials/crews.ts'
+import { controllerGapOf, type Crew } from '../../trials/crews.ts'
 import { cheapCrewsOf, crewsOfStage } from '../../trials/stage-scope.ts'
 import type { TrialView } from '../../trials/trial-view.ts'
 import { widenTrial, type Widening } from '../../trials/widen-trial.ts'
@@ -77,6 +77,8 @@ export class TrialAudience implements Audience {
     const { gaps, crews } = this.#view
     // A program whose processes are unknown for the moment would get no canary.
     if (gaps.length > 0) return pauseForGaps(gaps)
+    const away = crews.find(({ lacksController }) => lacksController)
+    if (away !== undefined) return pauseForGaps([controllerGapOf(away)])
     for (const { sample, places, isReconnecting, mayRecover } of crews) {
       if (places.length > 0) continue
       const instances = `instances of ${sample.name} in ${sample.tenant}`
