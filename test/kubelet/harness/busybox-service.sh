@@ -10,6 +10,8 @@ mkdir /tmp/www
 echo "${GREETING:-}" >/tmp/www/index.html
 touch /tmp/www/ready
 case ${FAULT:-} in
+  # The server waits forever for a writer of the pipe.
+  hang) rm /tmp/www/ready; mkfifo /tmp/www/ready ;;
   crash*)
     # Real programs also quote the value that they refuse.
     echo "cannot start with $FAULT" | tee /dev/termination-log
@@ -20,9 +22,8 @@ esac
 
 sleep 2
 httpd -f -p 8080 -h /tmp/www &
-case ${FAULT:-} in
-  # The kernel still accepts connections for a stopped process.
-  hang) sleep 0.2; kill -STOP $! ;;
-  late-crash) sleep 15; exit 3 ;;
-esac
+if [ "${FAULT:-}" = late-crash ]; then
+  sleep 15
+  exit 3
+fi
 wait

@@ -56,14 +56,15 @@ export async function signal (pod: Pod, name: 'SIGKILL' | 'SIGSTOP'): Promise<vo
   await run('ctr', ['--namespace', 'k8s.io', 'tasks', 'kill', '--signal', name, id])
 }
 
-/** A namespace whose controller may read the tenant `acme/NAME` and its descendants. */
+/** A namespace whose controller may read one tenant and its descendants. */
 export class Team extends Namespace {
   readonly store: Installation
-  readonly tenant = `acme/${this.name}`
+  readonly tenant: string
 
-  constructor (store: Installation, name: string) {
+  constructor (store: Installation, name: string, tenant = `acme/${name}`) {
     super(name)
     this.store = store
+    this.tenant = tenant
   }
 
   /** @param prepare runs before the controller is installed, and returns more options for Helm */
