@@ -193,7 +193,9 @@ function planSpare ({ workload, sources, consumer }: Binding, facts: Facts, plan
   const spare: Consumer = { ...consumer, id, role: 'spare', instance: podName }
   plan.consumers.push(spare)
 
-  const { committed, tried, isRefused = false } = facts.feeds.get(id) ?? {}
+  const { object } = workload
+  const { committed, tried, isRefused = false, problem } = facts.feeds.get(id) ?? {}
+  if (problem !== undefined) plan.warnings.push(warning(object, 'CannotRead', problem))
   if (committed === undefined) {
     // The trial may still run, and a restart of the controller must not restart its pod.
     const present = trialObjectsOf(facts).map(({ metadata }) => metadata.name)
@@ -211,7 +213,6 @@ function planSpare ({ workload, sources, consumer }: Binding, facts: Facts, plan
   spare.report = report
   if (action !== undefined) plan.actions.push(action)
   const { rejection, readiness } = report
-  const { object } = workload
   if (rejection !== undefined) plan.warnings.push(warning(object, 'TrialFailed', rejection))
   if (readiness.blocked) plan.warnings.push(warning(object, 'TrialWaits', readiness.reason!))
   return needs

@@ -5,7 +5,7 @@ import { healthOf, isGone, isTerminating, type Health, type HealthRules } from '
 import { referencesIn } from './references.ts'
 import type { Source } from './source.ts'
 import {
-  deletionOf, formatPairs, idOf, labelOf, marks, parsePairs, warning, type Action, type Facts,
+  deletionOf, formatPairs, idOf, marks, parsePairs, warning, type Action, type Facts,
   type Notice, type Pod, type Report, type WorkloadObject,
 } from './types.ts'
 
@@ -172,8 +172,7 @@ export class Workload {
     const text = this.object.metadata.annotations?.[marks.readyTimeout] ?? readyTimeoutDefault
     const seconds = secondsOf(text)
     if (!(seconds > 0)) {
-      const message = `${labelOf(this.object)} ignores ${marks.readyTimeout}. ` +
-        'Write a duration with its unit, such as 30s or 5m.'
+      const message = `${marks.readyTimeout} needs a duration with its unit, such as 30s or 5m`
       this.warnings.push(warning(this.object, 'InvalidAnnotation', message))
     }
     const { initContainers = [], containers } = this.template.spec!
