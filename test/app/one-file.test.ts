@@ -51,7 +51,7 @@ test('serves the command as one file', { skip: without('curl', 'python3') }, asy
     matches(t, await changewell('load', 'all.jsonl'), { code: 0 })
     t.equal((await changewell('get', 'acme/production/web', 'WORKERS')).stdout, '4\n')
     matches(t, await changewell('backup', 'all.backup'), { code: 0 })
-    for (const line of ['load all.backup', 'restore all.backup --tenant acme', 'serve', 'demo', 'recover', 'cluster', 'docs']) {
+    for (const line of ['load all.backup', 'restore all.backup --tenant acme', 'serve', 'demo', 'recover', 'cluster', 'docs', 'controller']) {
       matches(t, await changewell(...line.split(' ')), { code: 1, stderr: /needs the whole package/ }, line)
     }
   })

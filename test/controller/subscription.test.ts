@@ -1,0 +1,110 @@
+import { randomUUID } from 'node:crypto'
+import t, { type Test } from 'tap'
+import type { Feed } from '../../cli/commands/agent/controller/rules/types.ts'
+import { rejecting } from '../../cli/commands/agent/controller/rules/trial.ts'
+import { ready, starting, unready } from '../../cli/commands/agent/controller/rules/workload.ts'
+import { Subscription } from '../../cli/commands/agent/controller/subscription.ts'
+import { seal } from '../../model/sealed/cipher.ts'
+import { Fleet } from '../rollouts/fleet.ts'
+import { newRecipient } from '../sealed/keys.ts'
+import { containing, matches } from '../support/matches.ts'
+import { startNode } from '../support/node.ts'
+import { waitFor } from '../support/wait-for.ts'
+
+t.jobs = 4
+
+const node = await startNode(t)
+const recipient = newRecipient('shop')
+const confirming = { ...ready, confirms: true } as const
+
+function subscribe (t: Test, { tenant }: Fleet, role: 'workload' | 'spare', confirmed = 0): Subscription {
+  const consumer = { id: randomUUID(), role, tenant: `${tenant}/web`, collections: ['env'], name: 'web', instance: role }
+  const subscription = new Subscription(consumer, confirmed, { connection: { url: node.url }, keys: [recipient.privateKey], onChange: () => {} })
+  t.teardown(() => subscription.close())
+  return subscription
+}
+
+async function feedWhen (subscription: Subscription, condition: (feed: Feed) => boolean): Promise<Feed> {
+  await waitFor(async () => condition(await subscription.read()), 'the state of the replica')
+  return await subscription.read()
+}
+
+function untilMode (subscription: Subscription, mode: string): Promise<Feed> {
+  return feedWhen(subscription, ({ tried }) => tried?.get('env')?.values.get('MODE')?.text === mode)
+}
+
+function untilListed ({ tenant }: Fleet, condition: (consumer: any) => boolean): Promise<void> {
+  const path = `/tenants/${tenant}/consumers?descendants=true`
+  return waitFor(async () => (await node.get(path)).body.consumers.some(condition), 'a report')
+}
+
+t.test('aborts a rollout if the extra pod fails after it was ready', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const spare = subscribe(t, fleet, 'spare')
+  await untilMode(spare, 'old')
+  await untilListed(fleet, (consumer) => consumer.spare)
+  spare.report(confirming)
+  const id = await fleet.start()
+  t.equal((await untilMode(spare, 'new')).committed!.get('env')!.values.get('MODE')!.text, 'old')
+  spare.report(confirming)
+  await fleet.event(id, 'stage-confirmed')
+
+  const { revision } = await fleet.write([{ type: 'collection-create', tenant: `${fleet.tenant}/web`, collection: 'other' }])
+  await feedWhen(spare, (feed) => feed.revision >= revision)
+  spare.report(rejecting('OOMKilled'))
+  matches(t, await fleet.event(id, 'aborted'), { reason: containing('rejects the trial: OOMKilled') })
+})
+
+t.test('blames a write that came after the last confirmation of the previous controller', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const confirmed = await node.revision()
+  const { revision } = await fleet.write([fleet.put('MODE', 'bad')])
+  const workload = subscribe(t, fleet, 'workload', confirmed)
+  await untilMode(workload, 'bad')
+  workload.report(unready('exited with code 1'))
+  await untilListed(fleet, ({ readiness }) => readiness.state === 'unready')
+  const { body } = await node.get(`/tenants/${fleet.tenant}/consumers?descendants=true&since=${revision - 1}&until=${revision}`)
+  matches(t, body.consumers, [{ workload: true, revision: confirmed, state: 'late', lag: 1 }])
+})
+
+t.test('ignores a confirmation from before a restore', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const workload = subscribe(t, fleet, 'workload', 1e9)
+  await untilMode(workload, 'old')
+  workload.report(unready('exited with code 1'))
+  await t.resolves(untilListed(fleet, ({ readiness, revision }) => readiness.state === 'unready' && revision === 0))
+})
+
+t.test('ends a rejection when the rolling update starts', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const workload = subscribe(t, fleet, 'workload')
+  await untilMode(workload, 'old')
+  workload.report(rejecting('helm also sets MODE'))
+  await untilListed(fleet, ({ state }) => state === 'rejected')
+  workload.report(starting('0 of 3 pods are updated'))
+  await t.resolves(untilListed(fleet, ({ state }) => state === 'late'))
+})
+
+t.test('reads values as text, and opens the sealed ones that it has a key for', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const sealedFor = async (key: string, reader: typeof recipient) => (
+    fleet.put(key, JSON.parse(await seal('"hunter2"', { collection: 'env', key }, [reader]))))
+  await fleet.write([fleet.put('LIST', [1, 2]), await sealedFor('OURS', recipient), await sealedFor('THEIRS', newRecipient('bank'))])
+  const { committed } = await untilMode(subscribe(t, fleet, 'workload'), 'old')
+  matches(t, Object.fromEntries(committed!.get('env')!.values), {
+    LIST: { text: '[1,2]', isSealed: false },
+    OURS: { text: 'hunter2', isSealed: true },
+    THEIRS: { text: '', isSealed: true, fault: /bank/ },
+  })
+})
+
+t.test('has no values for a tenant that is deleted or does not exist', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const workload = subscribe(t, fleet, 'workload')
+  await untilMode(workload, 'old')
+  await node.delete(`/tenants/${encodeURIComponent(`${fleet.tenant}/web`)}`)
+  for (const subscription of [workload, subscribe(t, fleet, 'workload')]) {
+    const feed = await feedWhen(subscription, ({ isRefused }) => isRefused === true)
+    matches(t, feed, { isCurrent: false, committed: undefined, problem: String })
+  }
+})
