@@ -10,8 +10,8 @@ export interface ForecastText {
   /** The headings, then the largest programs with their instances in each stage. Empty without programs. */
   table: string[][]
   warnings: string[]
-  /** Names the programs without a readiness probe. */
-  note: string | undefined
+  /** They name the programs with a spare, and those without a readiness probe. */
+  notes: string[]
 }
 
 const rowsMax = 8
@@ -29,17 +29,29 @@ export function describeForecast (
   forecast: Forecast, stages: ReadonlyArray<StageRequest & { percent?: number }>,
   durationText: (seconds: number) => string
 ): ForecastText {
-  const { programs, programCount, seconds } = forecast
-  const instances = `${programs.length < programCount ? 'at least ' : ''}${countText(instancesOf(programs), 'instance')}`
-  const extent = programCount === 0 ? '' : `updates ${instances} of ${countText(programCount, 'program')} step by step, and `
+  const { programs, seconds } = forecast
+  const extent = extentOf(forecast).map((part) => `${part}, `).join('')
   const wouldPause = !stages.some(({ percent }, at) => (
     percent !== undefined || programs.some((each) => each.stages[at]! > 0)))
   return {
-    summary: wouldPause ? 'The rollout would pause, because no ring has a consumer.' : `The rollout ${extent}takes about ${durationText(seconds)}.`,
+    summary: wouldPause ? 'The rollout would pause, because no ring has a consumer.' : `The rollout ${extent && `${extent}and `}takes about ${durationText(seconds)}.`,
     table: programs.length === 0 ? [] : [['Program', 'Instances', ...stages.map(({ ring }) => ring)], ...rowsOf(forecast, stages)],
     warnings: warningsOf(forecast),
-    note: probeNoteOf(forecast),
+    notes: [spareNoteOf(forecast), probeNoteOf(forecast)].filter((note) => note !== undefined),
   }
+}
+
+/** A spare is not one of the instances of its program, and their number is unknown. */
+function extentOf ({ programs, programCount }: Forecast): string[] {
+  const withSpare = programs.filter(({ hasSpare }) => hasSpare)
+  const extra = instancesOf(withSpare)
+  const others = programCount - withSpare.length
+  const bound = programs.length < programCount ? 'at least ' : ''
+  const updated = `${bound}${countText(instancesOf(programs) - extra, 'instance')} of ${countText(others, 'program')}`
+  return [
+    ...others > 0 ? [`updates ${updated} step by step`] : [],
+    ...extra > 0 ? [`starts ${bound}${countText(extra, 'extra instance')}`] : [],
+  ]
 }
 
 function rowsOf ({ programs, programCount }: Forecast, stages: readonly StageRequest[]): string[][] {
@@ -49,7 +61,7 @@ function rowsOf ({ programs, programCount }: Forecast, stages: readonly StageReq
   }
   const sorted = programs.toSorted((a, b) => b.instances - a.instances)
   const rest = programCount > rowsMax ? sorted.splice(rowsMax - 1) : []
-  const rows = sorted.map((program) => rowOf(programText(program), [program]))
+  const rows = sorted.map((program) => rowOf(programText(program), [program], program.hasSpare ? ' extra' : ''))
   if (rest.length === 0) return rows
   return [...rows, rowOf(`${numberText(programCount - rows.length)} more programs`, rest, programs.length < programCount ? '+' : '')]
 }
@@ -66,8 +78,14 @@ function warningsOf ({ programs, untried, untriedCount, gaps }: Forecast): strin
   }
   warnOfSingle(single.filter(isInStage), 'tries the change, so a crash interrupts it')
   warnOfSingle(single.filter((program) => !isInStage(program)), 'gets the change last, without a trial of its own')
+  const workloads = untried.filter(({ workload }) => workload)
+  if (workloads.length > 0) {
+    const subject = workloads.length === 1 ? '1 workload has' : `${countText(workloads.length, 'workload')} have`
+    warnings.push(`${subject} no canary: ${namesOf(workloads)}. ` +
+      'A rolling update follows the last write, and the cluster undoes a bad write.')
+  }
   for (const [cause, reason] of Object.entries(untriedReasons)) {
-    const groups = untried.filter((group) => group.cause === cause)
+    const groups = untried.filter((group) => group.cause === cause && !group.workload)
     if (groups.length === 0) continue
     warnings.push(`Only the last write reaches ${countText(instancesOf(groups), 'instance')} (${reason}): ${namesOf(groups)}.`)
   }
@@ -76,6 +94,13 @@ function warningsOf ({ programs, untried, untriedCount, gaps }: Forecast): strin
   }
   if (gaps.length > 0) warnings.push(`Consumers can be missing. ${gaps.join(' ')}`)
   return warnings
+}
+
+function spareNoteOf ({ programs }: Forecast): string | undefined {
+  const withSpare = programs.filter(({ hasSpare }) => hasSpare)
+  if (withSpare.length === 0) return undefined
+  const subject = withSpare.length === 1 ? '1 program' : `Each of ${countText(withSpare.length, 'program')}`
+  return `${subject} tries the change on one extra instance, and then gets a rolling update: ${namesOf(withSpare)}.`
 }
 
 function probeNoteOf ({ programs }: Forecast): string | undefined {

@@ -7,7 +7,9 @@ import type { ProposalSummary, RolloutProgram } from './responses.ts'
 export type RolloutInstance = RolloutProgram['instances'][number]
 
 /** The state and the readiness of an instance in one word. Problems come first. */
-export const instanceMarks = ['rejected', 'ended', 'unready', 'starting', 'picked', 'trying', 'waiting', 'untried'] as const
+export const instanceMarks = [
+  'rejected', 'ended', 'unready', 'blocked', 'starting', 'picked', 'trying', 'waiting', 'untried',
+] as const
 
 export type InstanceMark = typeof instanceMarks[number]
 
@@ -18,12 +20,33 @@ export type MarkCounts = Record<InstanceMark, number>
 /** The readiness counts only with the new values, so that no other problem looks like one of the rollout. */
 export function markOf ({ state, readiness }: RolloutInstance): InstanceMark {
   const hasValues = state === 'picked' || state === 'trying'
-  return hasValues && readiness !== undefined && readiness.state !== 'ready' ? readiness.state : state
+  if (!hasValues || readiness === undefined || readiness.state === 'ready') return state
+  return readiness.blocked ? 'blocked' : readiness.state
+}
+
+/** Returns the workloads that wait for the last write. Their size is unknown, so no count of instances has them. */
+export function workloadsOf ({ instances }: RolloutProgram): RolloutInstance[] {
+  return instances.filter(isWaitingWorkload)
+}
+
+/** Returns the listed instances that the counts have. */
+export function countedInstancesOf ({ instances }: RolloutProgram): RolloutInstance[] {
+  return instances.filter((each) => !isWaitingWorkload(each))
+}
+
+export function isWaitingWorkload ({ workload, state }: RolloutInstance): boolean {
+  return workload === true && (state === 'waiting' || state === 'untried')
+}
+
+/** Describes one of `workloadsOf`. The text comes from a reader, so escape it. */
+export function workloadText ({ readiness }: RolloutInstance): string {
+  const plan = 'gets a rolling update after the last write'
+  return readiness === undefined || readiness.state === 'ready' ? plan : `${plan}, and ${readinessText(readiness)}`
 }
 
 export function markCountsOf (programs: readonly RolloutProgram[]): MarkCounts {
-  const counts = { ...countsOf(programs), unready: 0, starting: 0 }
-  for (const instance of programs.flatMap(({ instances }) => instances)) {
+  const counts = { ...countsOf(programs), unready: 0, blocked: 0, starting: 0 }
+  for (const instance of programs.flatMap(countedInstancesOf)) {
     counts[instance.state]--
     counts[markOf(instance)]++
   }
@@ -34,7 +57,7 @@ export function markCountsOf (programs: readonly RolloutProgram[]): MarkCounts {
 export function instanceNoteOf (instance: RolloutInstance): string | undefined {
   const { readiness, job } = instance
   if (readiness === undefined || readiness.state === 'ready') return job ? 'is a job' : undefined
-  return markOf(instance) === readiness.state ? readiness.reason : readinessText(readiness)
+  return markOf(instance) === instance.state ? readinessText(readiness) : readiness.reason
 }
 
 export function programText ({ name, tenant }: Pick<RolloutProgram, 'name' | 'tenant'>): string {
@@ -53,7 +76,9 @@ export function returningText (instances: number): string {
 
 export function countsOf (programs: readonly RolloutProgram[]): InstanceCounts {
   const sumOf = (state: keyof InstanceCounts): number => programs.reduce((sum, { counts }) => sum + counts[state], 0)
-  return Object.fromEntries(instanceStates.map((state) => [state, sumOf(state)])) as InstanceCounts
+  const counts = Object.fromEntries(instanceStates.map((state) => [state, sumOf(state)])) as InstanceCounts
+  for (const { state } of programs.flatMap(workloadsOf)) counts[state]--
+  return counts
 }
 
 export function instanceCountOf (counts: InstanceCounts): number {
@@ -65,9 +90,15 @@ export function countsText (counts: Partial<MarkCounts>): string {
   return instanceMarks.filter((mark) => counts[mark]).map((mark) => `${numberText(counts[mark]!)} ${mark}`).join(', ')
 }
 
-/** Returns a text such as `46 instances of 3 programs`. */
+/** Returns a text such as `46 instances of 3 programs` or `2 workloads and 1 extra instance`. */
 export function fleetText (programs: readonly RolloutProgram[]): string {
-  return `${countText(instanceCountOf(countsOf(programs)), 'instance')} of ${countText(programs.length, 'program')}`
+  const total = instanceCountOf(countsOf(programs))
+  const workloads = programs.flatMap(workloadsOf).length
+  if (workloads === 0) return `${countText(total, 'instance')} of ${countText(programs.length, 'program')}`
+  const extra = programs.flatMap(countedInstancesOf).filter(({ spare }) => spare).length
+  const parts = Object.entries({ instance: total - extra, workload: workloads, 'extra instance': extra })
+    .filter(([, number]) => number > 0).map(([noun, number]) => countText(number, noun))
+  return parts.join(', ').replace(/, (?!.*, )/, ' and ')
 }
 
 /** Puts the programs with failures first, so that a shortened list has them. */
@@ -77,6 +108,6 @@ export function failuresFirst (programs: readonly RolloutProgram[]): RolloutProg
 }
 
 function hasFailure (program: RolloutProgram): boolean {
-  const { rejected, ended, unready } = markCountsOf([program])
-  return rejected + ended + unready > 0
+  const { rejected, ended, unready, blocked } = markCountsOf([program])
+  return rejected + ended + unready + blocked > 0
 }

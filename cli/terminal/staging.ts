@@ -33,12 +33,12 @@ export function stagingText ({ stages, unstaged = 0 }: Staging): string | undefi
 }
 
 export function forecastLines (forecast: Forecast, stages: StageRequest[]): string[] {
-  const { summary, table: rows, warnings, note } = describeForecast(forecast, stages, durationText)
+  const { summary, table: rows, warnings, notes } = describeForecast(forecast, stages, durationText)
   const lines = rows.length === 0 ? [] : table(rows).trimEnd().split('\n')
   return [
     escapeLine(summary),
     ...lines.map((line) => `  ${line}`),
     ...warnings.map((warning) => `Warning: ${escapeLine(warning)}`),
-    ...note === undefined ? [] : [`Note: ${escapeLine(note)}`],
+    ...notes.map((note) => `Note: ${escapeLine(note)}`),
   ]
 }

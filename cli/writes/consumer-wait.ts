@@ -9,6 +9,7 @@ import { callOf, type StreamCall } from '../api/call.ts'
 import { hasLostCredentials } from '../api/lost-credentials.ts'
 import { VerdictSource } from './ask-verdict.ts'
 import { findReplaced, OtherValues } from './other-values.ts'
+import { printNewLines, startingLinesOf } from './starting-consumers.ts'
 import type { Write } from './undo-write.ts'
 import { failureOf, listOf, progressOf } from './verdict-text.ts'
 import { WrittenTenants } from './written-tenants.ts'
@@ -52,6 +53,7 @@ export class ConsumerWait {
   readonly #source: VerdictSource
   readonly #others: OtherValues | null
   readonly #startedAt = performance.now()
+  readonly #shownStarting = new Set<string>()
   /** The last one. */
   #verdict: Verdict | null = null
   /** The last poll has ended with an error. */
@@ -179,6 +181,7 @@ export class ConsumerWait {
     const line = progressOf(verdict, this.#write.revision)
     if (line !== null && line !== this.#shownProgress) stderr.write(`${line}\n`)
     this.#shownProgress = line
+    printNewLines(startingLinesOf(verdict), this.#shownStarting)
   }
 
   #showExcuse (): void {

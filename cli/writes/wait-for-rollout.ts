@@ -13,6 +13,7 @@ import { printWarning } from '../terminal/print-warning.ts'
 import { consumersText, currentStage, eventText, probeProblemOf } from '../terminal/rollout-text.ts'
 import { durationText } from '../terminal/time.ts'
 import { undoHint } from './listed-changes.ts'
+import { printNewLines, readStartingLines, type ProblemLine } from './starting-consumers.ts'
 
 export const rolloutExitCodes = { notApplied: 4, unknown: 5 }
 
@@ -71,7 +72,7 @@ export async function waitForRollout (wait: RolloutWait): Promise<RolloutDetails
     } else {
       const { state, isWatched } = result
       last = result
-      progress.show(result)
+      progress.show(result, await readStartingLines(call, result))
       if (state === 'applied' && !isWatched) return reportWatch(result)
       if (isWatched && isLate) throw stillWatched(result)
       const isOver = result.returning === undefined || isLate
@@ -147,11 +148,13 @@ class Progress {
   /** The labels of the stages: the name of a ring, or a percentage. */
   readonly #skipped = new Set<string>()
   readonly #probeProblems = new Set<string>()
+  readonly #starting = new Set<string>()
   #eventCount = 0
   #status = ''
   #isFailing = false
 
-  show (rollout: RolloutDetails): void {
+  /** @param starting the consumers that the watch of the last write waits for */
+  show (rollout: RolloutDetails, starting: ProblemLine[]): void {
     const { state, isWatched, returning } = rollout
     this.#isFailing = false
     this.#showEvents(rollout)
@@ -161,6 +164,7 @@ class Progress {
     else if (isWatched) this.#showStatus(state, 'watching the last write')
     else if (state === 'running') this.#showRunning(rollout)
     if (state === 'running') this.#showProbeProblems(rollout)
+    printNewLines(starting, this.#starting)
   }
 
   showFailure ({ message }: Error): void {
@@ -188,7 +192,7 @@ class Progress {
   #showRunning (rollout: RolloutDetails): void {
     const { stages, programs = [] } = rollout
     const marks = countsText(markCountsOf(programs))
-    const instances = programs.length === 0 ? '' : `, instances: ${marks}`
+    const instances = marks === '' ? '' : `, instances: ${marks}`
     if (isInWaves(rollout)) {
       return this.#showStatus(`waves${instances}`, `the rest follows in waves${instances}`)
     }
@@ -205,10 +209,7 @@ class Progress {
 
   /** A bad value looks like a slow start for minutes. Only the reason shows the difference. */
   #showProbeProblems ({ programs = [] }: RolloutDetails): void {
-    for (const { line, kind } of programs.flatMap((each) => probeProblemOf(each) ?? [])) {
-      if (!this.#probeProblems.has(kind)) stderr.write(`  ${line}\n`)
-      this.#probeProblems.add(kind)
-    }
+    printNewLines(programs.flatMap((each) => probeProblemOf(each) ?? []), this.#probeProblems)
   }
 
   /** @param status the line is omitted while this text stays the same */

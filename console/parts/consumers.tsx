@@ -1,6 +1,7 @@
 import {
-  conditionOf, conditionsIn, gapsOf, probeFailureOf, type Condition, type Consumer, type ConsumerList,
+  conditionsIn, gapsOf, probeFailureOf, type Condition, type Consumer, type ConsumerList,
 } from '../../model/consumer.ts'
+import { kindOf, labelOf, triedRolloutsOf, type Reporter } from '../../presentation/workloads.ts'
 import { get, url } from '../api/call.ts'
 import { countText, numberText } from '../../lib/amounts.ts'
 import { useLoaded } from '../api/load.ts'
@@ -11,6 +12,12 @@ import { Table } from './table.tsx'
 
 /** The node stops counting the lag here. */
 const lagMax = 1000
+
+const kindMeanings = {
+  job: 'A job keeps its values until it ends.',
+  'whole workload': 'A controller reports for all its instances, which get new values in a rolling update.',
+  'extra instance': 'It runs beside its workload, and only while it tries a rollout.',
+}
 
 /** The programs that read a tenant or its descendants, and how far they are. */
 export function Consumers ({ tenant }: { tenant: string }) {
@@ -57,29 +64,32 @@ export function totalOf ({ counts }: ConsumerList): number {
   return Object.values(counts).reduce((sum, count) => sum + count, 0)
 }
 
-export function Name ({ consumer: { name, instance, job } }: { consumer: Consumer }) {
-  return (
-    <span>
-      {name} <span class='muted'>{instance}</span>
-      {job && <span class='badge job' title='A job keeps its values until it ends.'>job</span>}
-    </span>
-  )
+export function Name ({ consumer }: { consumer: Consumer }) {
+  return <span>{consumer.name} <span class='muted'>{consumer.instance}</span><Kind reporter={consumer} /></span>
+}
+
+/** Marks a report that does not come from an ordinary process. */
+export function Kind ({ reporter }: { reporter: Reporter }) {
+  const kind = kindOf(reporter)
+  return kind === undefined ? null : <span class='badge kind' title={kindMeanings[kind]}>{kind}</span>
 }
 
 export function Status ({ consumer }: { consumer: Consumer }) {
-  const { state, rejected, revoked, replaced, readiness, trials = [] } = consumer
-  const condition = conditionOf(consumer)
+  const { state, rejected, revoked, replaced, readiness, workload, spare } = consumer
+  const label = labelOf(consumer)
+  // The reason of a controller can also be the progress of an update.
+  const source = workload || spare ? '' : 'Probe: '
   const probeFailure = probeFailureOf(consumer)
   return (
     <span>
-      <span class={`state ${replaced ? 'late' : condition}`}>{replaced ? 'replaced' : condition}</span>
-      {trials.map((id) => <a key={id} class='badge trial' href={link(['rollouts', String(id)])}>trial #{id}</a>)}
+      <span class={`state ${replaced ? 'late' : label}`}>{replaced ? 'replaced' : label}</span>
+      {triedRolloutsOf(consumer).map((id) => <a key={id} class='badge trial' href={link(['rollouts', String(id)])}>trial #{id}</a>)}
       {revoked && <span class='reason'>Its credentials can no longer read the tenant.</span>}
       {replaced && <span class='reason'>A later write has replaced the value.</span>}
       {rejected !== undefined && state !== 'current' && (
         <span class='reason'><a href={link(['changes', String(rejected.revision)])}>Revision {rejected.revision}</a>: {rejected.reason}</span>
       )}
-      {probeFailure !== undefined && <span class={readiness!.state === 'unready' ? 'reason' : 'reason muted'}>Probe: {probeFailure}</span>}
+      {probeFailure !== undefined && <span class={readiness!.state === 'unready' ? 'reason' : 'reason muted'}>{source}{probeFailure}</span>}
     </span>
   )
 }

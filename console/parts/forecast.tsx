@@ -6,7 +6,7 @@ import { durationText } from './text/format.ts'
 
 /** Says how many instances of which programs each stage would take. */
 export function Forecast ({ forecast, stages }: { forecast: Facts, stages: StageRequest[] }) {
-  const { summary, table: [headings, ...rows], warnings, note } = describeForecast(forecast, stages, durationText)
+  const { summary, table: [headings, ...rows], warnings, notes } = describeForecast(forecast, stages, durationText)
   return (
     <div class='forecast' role='group' aria-label='Plan of the rollout'>
       <p role='status'>{summary}</p>
@@ -21,7 +21,7 @@ export function Forecast ({ forecast, stages }: { forecast: Facts, stages: Stage
         </div>
       )}
       <Warnings warnings={warnings} />
-      {note !== undefined && <p class='muted'>{note}</p>}
+      {notes.map((note) => <p key={note} class='muted'>{note}</p>)}
     </div>
   )
 }

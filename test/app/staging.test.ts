@@ -38,6 +38,12 @@ t.test('says that an only instance takes part in a stage', async (t) => {
     ['Warning: The only instance of 1 program tries the change, so a crash interrupts it: web in acme.'])
 })
 
+t.test('counts extra instances apart from the instances of other programs', async (t) => {
+  const withSpare = ['a', 'b'].map((name) => ({ ...program(name, 1, [1, 1]), hasCanary: true, hasSpare: true }))
+  t.equal(linesOf({ programs: [...withSpare, program('web', 40, [2, 10])] })[1],
+    'The rollout updates 40 instances of 1 program step by step, starts 2 extra instances, and takes about 21m.')
+})
+
 t.test('warns if no program can try the change', async (t) => {
   t.strictSame(linesOf({}).slice(1), ['The rollout takes about 21m.', 'Warning: No running program can try the change in a stage.'])
 })

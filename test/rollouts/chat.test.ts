@@ -165,6 +165,15 @@ t.test('tells a team of inherited writes and of its crash loop, and of nothing e
   t.notMatch(JSON.stringify(messages), /HIDDEN|private|staging/)
 })
 
+t.test('names a failing workload, and does not count it as one instance', async (t) => {
+  const { tenant } = await Fleet.create(t, node)
+  const rejected = { revision: await node.revision(), reason: 'immutable' }
+  const report = { name: 'web', instance: 'shop/deployment/web', workload: true, revision: 1, intervalSeconds: 3600 }
+  await node.post(`${pathOf(tenant)}/consumers`, { ...report, rejected })
+  const [{ summary }] = await (await chat(t, [tenant])).take()
+  t.match(summary, `The workload web in ${tenant} is failing\nshop/deployment/web: rejects`)
+})
+
 t.test('sums up the invented programs of a tenant in one message', async (t) => {
   const { tenant } = await Fleet.create(t, node)
   const rejected = { revision: await node.revision(), reason: 'no\n@channel' }

@@ -36,7 +36,7 @@ export class Instance {
   facts = {}
   /** While this is set, the instance does not confirm the end of a trial. */
   isSlow = false
-  readonly #node: TestNode
+  readonly #node: Pick<TestNode, 'url'>
   readonly #id = randomUUID()
   #applied: string | undefined
   #rejected: object | undefined
@@ -44,13 +44,13 @@ export class Instance {
   #timer: NodeJS.Timeout | undefined
   #reports: Promise<unknown> = Promise.resolve()
 
-  private constructor (node: TestNode, options: InstanceOptions) {
+  private constructor (node: Pick<TestNode, 'url'>, options: InstanceOptions) {
     this.#node = node
     this.options = options
     this.instance = options.instance ?? `host-${++count}`
   }
 
-  static async start (node: TestNode, options: InstanceOptions): Promise<Instance> {
+  static async start (node: Pick<TestNode, 'url'>, options: InstanceOptions): Promise<Instance> {
     const instance = new Instance(node, options)
     const tenant = encodeURIComponent(options.tenant)
     await instance.#read(`/tenants/${tenant}/changes?since=0`, { prefer: 'until-end' })

@@ -1,6 +1,7 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
-import { conditionOf, gapsOf, isLive, probeFailureOf, type Consumer } from '../../../model/consumer.ts'
+import { gapsOf, isLive, probeFailureOf, type Consumer } from '../../../model/consumer.ts'
+import { kindOf, labelOf, triedRolloutsOf } from '../../../presentation/workloads.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { openCall } from '../../api/call.ts'
 import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
@@ -19,7 +20,9 @@ export default function consumers (command: Command): void {
     .addHelpText('after', `
 States: current, late, rejected, failed for a program that has ended with an error, and silent for one that has stopped reporting
 Readiness: a terminal shows starting or unready instead of current or late, with the last failure of the probe. It also marks jobs.
-  In a pipe, the readiness is the tenth column, its reason the eleventh, and the word job the twelfth.
+  In a pipe, the readiness is the tenth column, its reason the eleventh, and the word job, workload or spare the twelfth.
+Workloads: a controller reports for all pods of a Deployment in one row. Its spare, an extra instance, has a row during a trial.
+  A terminal shows blocked if a pod cannot start, and the values are not the cause.
 Trials: the ids of the rollouts whose values a program runs with before their last write. In a pipe, they are the ninth column.
 
 Examples:
@@ -38,32 +41,33 @@ async function run (tenant: string | undefined, { url, json }: NodeOptions): Pro
 }
 
 function printForPeople (all: Consumer[]): void {
-  const hasTrials = all.some(hasTrial)
+  const hasTrials = all.some((each) => triedRolloutsOf(each).length > 0)
   // A terminal cuts the last column, so the trials come before it.
   const withTrials = (cells: string[], trials: string): string[] => (
     hasTrials ? cells.toSpliced(-1, 0, trials) : cells)
   const lastHeading = all.some(probeFailureOf) ? 'REASON' : 'REJECTED'
   const headings = ['TENANT', 'NAME', 'INSTANCE', 'STATE', 'REVISION', 'LAG', 'LAST REPORT', lastHeading]
   printRows(withTrials(headings, 'TRIALS'), all.map((consumer) => {
-    const state = conditionOf(consumer) + (consumer.job ? ' (job)' : '')
+    const kind = kindOf(consumer)
+    const state = labelOf(consumer) + (kind === undefined ? '' : ` (${kind})`)
     const reason = rejectionOf(consumer) || (probeFailureOf(consumer) ?? '')
-    return withTrials([...firstCellsOf(consumer, state), reason], consumer.trials?.join() ?? '')
+    return withTrials([...firstCellsOf(consumer, state), reason], triedRolloutsOf(consumer).join())
   }))
 }
 
 /** Programs rely on the states and the positions of the columns. The later columns appear only if they are in use. */
 function printForPrograms (all: Consumer[]): void {
-  const hasHealth = all.some(({ readiness, job }) => readiness !== undefined || job)
+  const hasHealth = all.some((each) => each.readiness !== undefined || kindOf(each) !== undefined)
   const columnCount = hasHealth ? Infinity : all.some(hasTrial) ? 9 : 8
   printRows(null, all.map((consumer) => {
-    const { state, trials = [], readiness, job } = consumer
+    const { state, trials = [], readiness } = consumer
     return [
       ...firstCellsOf(consumer, state),
       rejectionOf(consumer),
       trials.join(),
       isLive(consumer) ? readiness?.state ?? '' : '',
       escapeLine(probeFailureOf(consumer) ?? ''),
-      job ? 'job' : '',
+      (['job', 'workload', 'spare'] as const).find((field) => consumer[field]) ?? '',
     ].slice(0, columnCount)
   }))
 }

@@ -8,7 +8,7 @@ import { isInWaves, returningText } from '../../../presentation/rollout-progress
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { isRolling } from '../../../model/proposal-record.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
-import { callOnce, isRejection } from '../../api/call.ts'
+import { callOnce, isRejection, openCall } from '../../api/call.ts'
 import { explainOldNode } from '../../api/old-node.ts'
 import { findReachedRollouts, readRoots, type Get } from '../../api/tenant-rollouts.ts'
 import { durationOption } from '../../options/duration.ts'
@@ -25,6 +25,7 @@ import { rolloutExitCodes, waitForRollout } from '../../writes/wait-for-rollout.
 import { addDefaultStages } from './default-stages.ts'
 import { describeChanges, stateText, visibleLine } from '../../writes/describe-proposal.ts'
 import { readProposal } from '../../writes/read-proposal.ts'
+import { readStartingLines } from '../../writes/starting-consumers.ts'
 
 const decisions = {
   pause: 'Stop the time of a rollout until you resume it. A failure still aborts it.',
@@ -143,11 +144,13 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
     const state = isStopped ? rollout.state : stage.state
     return [stage.ring, state, durationText(stage.seconds), left, stage.check ?? '', consumersText(stage)]
   })
+  const starting = await readStartingLines(await openCall(url), rollout)
   stdout.write([
     table(factRows),
     describeChanges((await readProposal(url, id)).proposal),
     table([[stages.some(({ percent }) => percent !== undefined) ? 'STAGE' : 'RING', 'STATE', 'TIME', 'LEFT', 'CHECK', 'CONSUMERS'], ...stageRows]),
     ...programs.length === 0 ? [] : [programsTable(programs)],
+    ...starting.length === 0 ? [] : [starting.map(({ line }) => `${line}\n`).join('')],
     table(events.map((event) => [timeText(event.timestamp), eventText(event)])),
   ].join('\n'))
   if (gaps.length > 0) printWarning(`consumers can be missing. ${gaps.join(' ')}`)

@@ -3,9 +3,11 @@ import { countText, numberText } from '../../../lib/amounts.ts'
 import { readinessText } from '../../../model/consumer.ts'
 import type { RolloutProgram } from '../../../presentation/responses.ts'
 import {
-  countsText, failuresFirst, fleetText, instanceCountOf, instanceMarks, instanceNoteOf, markCountsOf, markOf,
-  programText, type InstanceMark, type RolloutInstance,
+  countedInstancesOf, countsOf, countsText, failuresFirst, fleetText, instanceCountOf, instanceMarks, instanceNoteOf,
+  isWaitingWorkload, markCountsOf, markOf, programText, workloadsOf, workloadText,
+  type InstanceMark, type RolloutInstance,
 } from '../../../presentation/rollout-progress.ts'
+import { Kind } from '../../parts/consumers.tsx'
 import { Dialog } from '../../parts/dialog.tsx'
 import { Table } from '../../parts/table.tsx'
 
@@ -13,6 +15,7 @@ const meanings: Record<InstanceMark, string> = {
   rejected: 'refuses the new values',
   ended: 'has ended with the new values',
   unready: 'fails its probe with the new values',
+  blocked: 'cannot start, and the values are not the cause',
   starting: 'has not passed its probe with the new values yet',
   picked: 'has not confirmed the new values',
   trying: 'runs with the new values',
@@ -24,6 +27,9 @@ const firstPrograms = 36
 
 /** A larger program has a bar instead of a mark for each instance. */
 const marksMax = 80
+
+/** The dialog of a program has the other workloads and spares. */
+const namedMax = 4
 
 /** The programs that a running rollout reaches, with the state of each instance. */
 export function Programs ({ programs }: { programs: RolloutProgram[] }) {
@@ -58,22 +64,28 @@ function idOf ({ tenant, name }: RolloutProgram): string {
 }
 
 function Program ({ program, onChoose }: { program: RolloutProgram, onChoose: () => void }) {
-  const { name, tenant, instances } = program
+  const { name, tenant } = program
+  const instances = countedInstancesOf(program)
+  const named = [...instances.filter(({ spare }) => spare), ...workloadsOf(program)].slice(0, namedMax)
   const counts = markCountsOf([program])
-  const total = instanceCountOf(program.counts)
-  const unready = instances.find((each) => markOf(each) === 'unready')
+  const total = instanceCountOf(countsOf([program]))
+  const unready = instances.find((each) => markOf(each) === 'unready' && !named.includes(each))
   const hasMarks = total <= marksMax && instances.length === total
+  const hasUnnamed = total > named.filter(({ spare }) => spare).length
   return (
     <li>
       <button onClick={onChoose}>
         <span class='program-name' title={programText(program)}><b>{name}</b> <span class='muted'>{tenant}</span></span>
-        <span class='muted'>{numberText(counts.trying)} of {numberText(total)}</span>
-        <span class={hasMarks ? 'instances' : 'instances instance-bar'} role='img' aria-label={countsText(counts)}>
-          {hasMarks
-            ? instances.map((each, at) => <i key={at} class={`instance is-${markOf(each)}`} title={`${each.instance}: ${markOf(each)}`} />)
-            : instanceMarks.map((mark) => counts[mark] > 0 && <i key={mark} class={`instance is-${mark}`} style={{ flexGrow: counts[mark] }} />)}
-        </span>
+        <span class='muted'>{hasUnnamed ? `${numberText(counts.trying)} of ${numberText(total)}` : total === 0 && 'no canary'}</span>
+        {hasUnnamed && (
+          <span class={hasMarks ? 'instances' : 'instances instance-bar'} role='img' aria-label={countsText(counts)}>
+            {hasMarks
+              ? instances.map((each, at) => <i key={at} class={`instance is-${markOf(each)}`} title={`${each.instance}: ${markOf(each)}`} />)
+              : instanceMarks.map((mark) => counts[mark] > 0 && <i key={mark} class={`instance is-${mark}`} style={{ flexGrow: counts[mark] }} />)}
+          </span>
+        )}
         {unready !== undefined && <span class='reason'>{unready.instance} {readinessText(unready.readiness!)}</span>}
+        {named.map((each, at) => <span key={at} class='named-instance'><Name instance={each} /><State instance={each} /></span>)}
       </button>
     </li>
   )
@@ -88,20 +100,27 @@ function Instances ({ program, onClose }: { program: RolloutProgram, onClose: ()
       <h2>{programText(program)}</h2>
       <Table
         label='Instances of the program' headings={['Instance', 'State']}
-        rows={sorted.map((each) => [each.instance, <State key='state' instance={each} />])}
+        rows={sorted.map((each) => [<Name key='name' instance={each} />, <State key='state' instance={each} />])}
       />
       {omitted > 0 && <p class='muted'>and {numberText(omitted)} more. In total: {countsText(markCountsOf([program]))}.</p>}
     </Dialog>
   )
 }
 
+function Name ({ instance }: { instance: RolloutInstance }) {
+  // The state of a job says that it is one.
+  return <span>{instance.instance}{!instance.job && <Kind reporter={instance} />}</span>
+}
+
 function State ({ instance }: { instance: RolloutInstance }) {
+  const reasonClass = instance.readiness?.state === 'unready' ? 'reason' : 'reason muted'
+  if (isWaitingWorkload(instance)) return <span class={reasonClass}>{workloadText(instance)}</span>
   const mark = markOf(instance)
   const note = instanceNoteOf(instance)
   return (
     <span>
       <i class={`instance is-${mark}`} /> {mark}
-      {note && <span class={instance.readiness?.state === 'unready' ? 'reason' : 'reason muted'}>{note}</span>}
+      {note && <span class={reasonClass}>{note}</span>}
     </span>
   )
 }

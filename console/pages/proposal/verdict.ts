@@ -1,5 +1,5 @@
 import { countText, numberText } from '../../../lib/amounts.ts'
-import { countsOf, instanceCountOf, returningText } from '../../../presentation/rollout-progress.ts'
+import { countedInstancesOf, countsOf, instanceCountOf, returningText, workloadsOf } from '../../../presentation/rollout-progress.ts'
 import type { Caller, ProposalEffects } from '../../../presentation/responses.ts'
 import { patternCovers } from '../../../model/tenant-pattern.ts'
 import type { Proposal } from '../../api/proposals.ts'
@@ -47,12 +47,16 @@ function situationOf (proposal: Proposal, effects: ProposalEffects | undefined, 
 
 /** Says how many instances have the change. */
 function trialText ({ rollout }: Proposal): string | undefined {
-  const counts = countsOf(rollout?.programs ?? [])
+  const programs = rollout?.programs ?? []
+  const counts = countsOf(programs)
   const tried = counts.picked + counts.trying + counts.rejected + counts.ended
   if (tried === 0) return undefined
   const total = instanceCountOf(counts)
-  const others = tried < total ? ', and the others keep the old values' : ''
-  return `the change is being tried on ${numberText(tried)} of ${countText(total, 'instance')}${others}`
+  const extra = programs.flatMap(countedInstancesOf)
+    .filter(({ spare, state }) => spare && state !== 'waiting' && state !== 'untried').length
+  const place = extra === tried ? countText(extra, 'extra instance') : `${numberText(tried)} of ${countText(total, 'instance')}`
+  const hasOthers = tried < total || programs.flatMap(workloadsOf).length > 0
+  return `the change is being tried on ${place}${hasOthers ? ', and the others keep the old values' : ''}`
 }
 
 /** A failure can end a rollout within a second, so the page explains each step afterwards. */

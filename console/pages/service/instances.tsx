@@ -33,7 +33,14 @@ export function InstanceAlarm ({ value = [] }: Loaded<Place[]>) {
   const texts = value
     .map(({ name, list }) => ({ name, total: totalOf(list), count: brokenCountOf(conditionsIn(list)) }))
     .filter(({ count }) => count > 0).map(({ name, total, count }) => `${numberText(count)} of ${numberText(total)} in ${name}`)
-  return texts.length === 0 ? null : <Notice kind='warning'><b>Instances have failed, are unready or reject their values:</b> {listText(texts)}.</Notice>
+  if (texts.length === 0) return null
+  const hasWorkload = value.some(({ list }) => list.consumers.some(({ workload }) => workload))
+  return (
+    <Notice kind='warning'>
+      <b>Instances have failed, are unready or reject their values:</b> {listText(texts)}.
+      {hasWorkload && ' A whole workload counts as one.'}
+    </Notice>
+  )
 }
 
 export function Instances ({ value = [], error }: Loaded<Place[]>) {

@@ -1,5 +1,6 @@
 import { countText } from '../../../../lib/amounts.ts'
 import type { Review } from '../../../../model/access.ts'
+import type { ConsumerList } from '../../../../model/consumer.ts'
 import type { FailingProgram, FailingPrograms } from '../../../../model/failing-program.ts'
 import { nullIfRefused } from '../../../api/call.ts'
 import { tenantPath } from '../../../api/paths.ts'
@@ -70,7 +71,16 @@ export class FailureWatch {
     const write = revision === undefined ? null : await pastWriteNotice(this.#watched, { tenant, tenantId }, revision)
     if (write !== null && await this.#isReported(write.fields)) return
     this.#remember(program)
-    yield failureNotice(program, write)
+    yield failureNotice(program, await this.#isWorkload(program), write)
+  }
+
+  /** A workload counts as one instance, whatever its size. */
+  async #isWorkload ({ tenantId, name, instances, example }: FailingProgram): Promise<boolean> {
+    if (instances > 1) return false
+    const body = await this.#watched.read(`${tenantPath(tenantId)}/consumers`).catch(nullIfRefused)
+    if (body === null) return false
+    const { consumers } = JSON.parse(body.toString()) as ConsumerList
+    return consumers.some((each) => each.workload && each.name === name && example.startsWith(`${each.instance}: `))
   }
 
   #isNew (failure: KnownFailure): boolean {
@@ -100,16 +110,17 @@ function keyOf ({ tenantId, name }: KnownFailure): string {
   return `${tenantId} ${name}`
 }
 
-function failureNotice (program: FailingProgram, write: Notice | null): Notice {
+function failureNotice (program: FailingProgram, isWorkload: boolean, write: Notice | null): Notice {
   const { tenant, tenantId, name, instances, example, revision } = program
   const timestamp = new Date().toISOString()
+  const subject = isWorkload ? 'The workload' : `${countText(instances, 'instance')} of`
   const cause = revision === undefined ? 'No write of the last 30 minutes has reached it' : `Likely cause: revision ${revision}`
   return {
     type: 'failing',
     id: `failing-${tenantId}-${revision ?? timestamp}-${name}`,
     timestamp,
     lines: [
-      `${countText(instances, 'instance')} of ${name} in ${tenant} ${instances === 1 ? 'is' : 'are'} failing`,
+      `${subject} ${name} in ${tenant} ${instances === 1 ? 'is' : 'are'} failing`,
       example,
       write === null ? cause : `${cause}, ${write.lines.join(' ')}`,
     ],
