@@ -20,7 +20,7 @@ const confirming = { ...ready, confirms: true } as const
 function subscribe (t: Test, { tenant }: Fleet, role: 'workload' | 'spare', confirmed = 0): Subscription {
   const consumer = { id: randomUUID(), role, tenant: `${tenant}/web`, collections: ['env'], name: 'web', instance: role }
   const subscription = new Subscription(consumer, confirmed, { connection: { url: node.url }, keys: [recipient.privateKey], onChange: () => {} })
-  t.teardown(() => subscription.close())
+  t.teardown(() => subscription.leave())
   return subscription
 }
 
@@ -107,4 +107,10 @@ t.test('has no values for a tenant that is deleted or does not exist', async (t)
     const feed = await feedWhen(subscription, ({ isRefused }) => isRefused === true)
     matches(t, feed, { isCurrent: false, committed: undefined, problem: String })
   }
+})
+
+t.test('says goodbye also if it leaves before its replica is open', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  await subscribe(t, fleet, 'workload').leave()
+  t.strictSame((await node.get(`/tenants/${fleet.tenant}/consumers?descendants=true`)).body.consumers, [])
 })

@@ -499,6 +499,17 @@ export class Replica extends EventEmitter<Events> {
     await Promise.all([this.#file?.close(), reported])
   }
 
+  /**
+   * Like `close` after a request, for a consumer whose silence would hold up rollouts. Returns true if a node has
+   * accepted its goodbye within the limit.
+   *
+   * @internal
+   */
+  async leave (limitMs: number): Promise<boolean> {
+    const [isAccepted] = await Promise.all([this.#reporter.close({ endedBy: 'request' }, limitMs), this.close()])
+    return isAccepted
+  }
+
   [Symbol.asyncDispose] (): Promise<void> {
     return this.close()
   }

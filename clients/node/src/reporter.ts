@@ -34,7 +34,7 @@ export class Reporter {
   #request: Promise<void> | null = null
   #isDue = false
   #onReported = (): void => {}
-  #closed: Promise<void> | null = null
+  #closed: Promise<boolean> | null = null
   /** The goodbye at the natural end of the process. Null again after the next report. */
   #goodbye: Promise<void> | null = null
   #isLeaving = false
@@ -74,10 +74,14 @@ export class Reporter {
     await new Promise<void>((resolve) => { this.#onReported = resolve })
   }
 
-  /** Reports that the consumer has stopped. Gives up if the node is slow. */
-  close (ending: Ending & { failed?: true }): Promise<void> {
+  /**
+   * Reports that the consumer has stopped. Gives up if the node is slow.
+   *
+   * @returns true if a node has accepted the report
+   */
+  close (ending: Ending & { failed?: true }, limitMs = ending.failed ? failMsMax : closeMsMax): Promise<boolean> {
     this.#removeHook?.()
-    this.#closed ??= this.#sendLast(ending)
+    this.#closed ??= this.#sendLast(ending, limitMs)
     return this.#closed
   }
 
@@ -85,34 +89,33 @@ export class Reporter {
   #leave (): void {
     if (this.#goodbye !== null) return
     this.#isLeaving = true
-    this.#goodbye = this.#sendLast().then(() => {
+    this.#goodbye = this.#sendLast({}, closeMsMax).then(() => {
       this.#isLeaving = false
       this.#notBefore = performance.now() + afterGoodbyeMs
       this.#schedule()
     })
   }
 
-  async #sendLast ({ failed, endedBy }: Ending & { failed?: true } = {}): Promise<void> {
+  async #sendLast ({ failed, endedBy }: Ending & { failed?: true }, limitMs: number): Promise<boolean> {
     clearTimeout(this.#timer)
     const last = this.#next()
     const limit = new AbortController()
     let timer: NodeJS.Timeout | undefined
-    await new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, failed ? failMsMax : closeMsMax)
+    const isAccepted = await new Promise<boolean>((resolve) => {
+      timer = setTimeout(resolve, limitMs, false)
       // An earlier report that arrives later would revive the consumer.
       void Promise.all([this.#request, this.#goodbye]).then(async () => {
-        if (last !== null && this.#isSupported) {
-          const report = { ...last.report, stopped: true, endedBy } as const
-          // A node of 0.2.0 refuses the field `failed`. It lists the consumer as rejecting instead.
-          const isSent = failed === true && await this.#send(last.tenantId, { ...report, failed }, limit.signal)
-          if (!isSent) await this.#send(last.tenantId, report, limit.signal)
-        }
-        resolve()
+        if (last === null || !this.#isSupported) return resolve(false)
+        const report = { ...last.report, stopped: true, endedBy } as const
+        // A node of 0.2.0 refuses the field `failed`. It lists the consumer as rejecting instead.
+        const isSent = failed === true && await this.#send(last.tenantId, { ...report, failed }, limit.signal)
+        resolve(isSent || await this.#send(last.tenantId, report, limit.signal))
       })
     })
     clearTimeout(timer)
     limit.abort()
     this.#abort.abort()
+    return isAccepted
   }
 
   #schedule (): void {

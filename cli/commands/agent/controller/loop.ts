@@ -1,13 +1,12 @@
 /* Collects the facts, asks the rules, and carries out their plan. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { isDeepStrictEqual } from 'node:util'
 import { Executor } from './executor.ts'
 import type { Api } from './kubernetes/api.ts'
 import type { Lease } from './kubernetes/lease.ts'
 import { watchObjects } from './objects.ts'
 import { decide } from './rules/decide.ts'
-import {
-  formatPairs, parsePairs, type Consumer, type Feed, type Objects, type Plan,
-} from './rules/types.ts'
+import type { Consumer, Feed, Objects, Plan } from './rules/types.ts'
 import { blocked } from './rules/workload.ts'
 import { Subscription, type SubscriptionContext } from './subscription.ts'
 
@@ -22,22 +21,24 @@ export interface LoopOptions extends Omit<SubscriptionContext, 'onChange'> {
 const gapMs = 100
 /** Time alone can change a plan: a pod exceeds its timeout, or an action is due again. */
 const passMs = { busy: 1000, idle: 30_000 }
+/** Kubernetes allows 256 KiB of annotations, and a character can have three bytes. */
+const noteLengthMax = 80_000
 
 export class Loop {
   readonly #options: LoopOptions
   readonly #executor: Executor
   readonly #readObjects: () => Objects | string
   readonly #subscriptions = new Map<string, Subscription>()
-  /** The ids of the consumers whose goodbye must arrive before their next report. */
-  readonly #closing = new Set<string>()
-  /** The revision that each consumer has confirmed under the previous controller. */
-  readonly #inherited: Map<string, string>
+  /** Their goodbye must arrive before a new consumer with the same id reports. */
+  readonly #leaving = new Set<Subscription>()
   #wake = (): void => {}
   readonly #onChange = (): void => this.#wake()
 
   constructor (options: LoopOptions) {
     this.#options = options
-    this.#inherited = parsePairs(options.lease.note)
+    for (const { confirmed, ...consumer } of parseNote(options.lease.note)) {
+      this.#subscribe(consumer, confirmed)
+    }
     this.#executor = new Executor(options.api, this.#onChange)
     this.#readObjects = watchObjects(options.api, options.hasSecrets, this.#onChange)
   }
@@ -57,7 +58,9 @@ export class Loop {
   async #pass (): Promise<boolean> {
     const { api: { namespace }, lease } = this.#options
     const feeds = new Map<string, Feed>()
-    for (const [id, subscription] of this.#subscriptions) feeds.set(id, await subscription.read())
+    for (const [id, subscription] of this.#subscriptions) {
+      if (!this.#leaving.has(subscription)) feeds.set(id, await subscription.read())
+    }
     // A process that was suspended may have a successor by now.
     if (!lease.isHeld) return true
     const objects = this.#readObjects()
@@ -70,34 +73,56 @@ export class Loop {
     const plan = decide({ namespace, now: Date.now(), objects, feeds, failures })
     this.#executor.execute(plan)
     this.#updateSubscriptions(plan.consumers)
-    const workloads = [...this.#subscriptions].filter(([, each]) => each.consumer.role !== 'spare')
-    lease.note = formatPairs(workloads.map(([id, { confirmed }]) => [id, confirmed])) ?? ''
+    lease.note = formatNote([...this.#subscriptions.values()])
     return isUnderWay(plan)
   }
 
   #updateSubscriptions (consumers: Consumer[]): void {
     const wanted = new Map(consumers.map((consumer) => [consumer.id, consumer]))
     for (const [id, subscription] of this.#subscriptions) {
-      const { collections } = subscription.consumer
-      if (wanted.get(id)?.collections.join('/') === collections.join('/')) continue
-      this.#subscriptions.delete(id)
-      this.#closing.add(id)
-      void subscription.close().then(() => {
-        this.#closing.delete(id)
-        this.#wake()
-      })
+      if (this.#leaving.has(subscription)) continue
+      const { collections, report } = wanted.get(id) ?? {}
+      const isWanted = isDeepStrictEqual(collections, subscription.consumer.collections)
+      if (!isWanted) void this.#unsubscribe(subscription)
+      else if (report !== undefined) subscription.report(report)
     }
-
-    const context = { ...this.#options, onChange: this.#onChange }
-    for (const [id, consumer] of wanted) {
-      const known = this.#subscriptions.get(id)
-      if (known !== undefined && consumer.report !== undefined) known.report(consumer.report)
-      if (known !== undefined || this.#closing.has(id)) continue
-      const confirmed = Number(this.#inherited.get(id)) || 0
-      this.#inherited.delete(id)
-      this.#subscriptions.set(id, new Subscription(consumer, confirmed, context))
+    for (const { report, ...consumer } of consumers) {
+      if (!this.#subscriptions.has(consumer.id)) this.#subscribe(consumer, 0)
     }
   }
+
+  #subscribe (consumer: Consumer, confirmed: number): void {
+    const context = { ...this.#options, onChange: this.#onChange }
+    this.#subscriptions.set(consumer.id, new Subscription(consumer, confirmed, context))
+  }
+
+  async #unsubscribe (subscription: Subscription): Promise<void> {
+    this.#leaving.add(subscription)
+    await subscription.leave()
+    this.#leaving.delete(subscription)
+    this.#subscriptions.delete(subscription.consumer.id)
+    this.#wake()
+  }
+}
+
+/**
+ * The next controller continues these consumers with their last confirmation, and says goodbye for
+ * those whose workload has gone in between.
+ */
+function formatNote (subscriptions: Subscription[]): string {
+  const rows = subscriptions.map(({ consumer, confirmed }) => {
+    const { id, role, tenant, collections, name, instance } = consumer
+    return JSON.stringify([id, role, tenant, collections, name, instance, confirmed])
+  })
+  const note = `${rows.join('\n')}\n`
+  return note.slice(0, note.lastIndexOf('\n', noteLengthMax))
+}
+
+function parseNote (note: string): Array<Consumer & { confirmed: number }> {
+  return note.split('\n').filter((row) => row !== '').map((row) => {
+    const [id, role, tenant, collections, name, instance, confirmed] = JSON.parse(row)
+    return { id, role, tenant, collections, name, instance, confirmed }
+  })
 }
 
 function isUnderWay ({ actions, consumers }: Plan): boolean {

@@ -26,7 +26,7 @@ interface Snapshot {
   tried: Map<string, Collection>
 }
 
-const openMs = 30_000
+const requestMs = 30_000
 const retryMs = 5000
 /** A restart of a node or an election takes less time, and needs no event. */
 const outageMs = 60_000
@@ -39,8 +39,8 @@ export class Subscription {
   /** The last revision with which the program ran well. A later write can be blamed. */
   confirmed: number
   readonly #context: SubscriptionContext
-  readonly #closing = new AbortController()
   readonly #opening: Promise<void>
+  #isLeaving = false
   #replica: Replica | undefined
   #openError: ChangewellError | undefined
   #stepRevision = 0
@@ -91,17 +91,23 @@ export class Subscription {
     this.confirmed = revision
   }
 
-  /** Says goodbye, so that no write waits for this consumer. */
-  async close (): Promise<void> {
-    this.#closing.abort()
+  /**
+   * Says goodbye until a node has accepted or refused it. Rollouts would take a silent consumer for
+   * a controller that is away, and wait for it.
+   */
+  async leave (): Promise<void> {
+    this.#isLeaving = true
     await this.#opening
-    await this.#replica?.close({ endedBy: 'request' })
+    while (await this.#replica?.leave(requestMs) === false) {
+      this.#replica = undefined
+      await sleep(retryMs)
+      await this.#open()
+    }
   }
 
   async #open (): Promise<void> {
-    const { signal } = this.#closing
     const { id, role, tenant, collections, name, instance } = this.consumer
-    while (!signal.aborted) {
+    for (;;) {
       try {
         return this.#follow(await openReplica({
           ...this.#context.connection,
@@ -110,7 +116,7 @@ export class Subscription {
           // A node without a leader can have older values than the ConfigMap.
           needsLeader: true,
           logProblems: false,
-          signal: AbortSignal.any([signal, AbortSignal.timeout(openMs)]),
+          signal: AbortSignal.timeout(requestMs),
           consumer: {
             name,
             instance,
@@ -122,8 +128,9 @@ export class Subscription {
         }))
       } catch (error) {
         this.#openError = ChangewellError.from(error)
+        if (this.#isLeaving && isRejection(this.#openError)) return
         this.#context.onChange()
-        await sleep(retryMs, undefined, { signal }).catch(() => {})
+        await sleep(retryMs)
       }
     }
   }

@@ -6,7 +6,7 @@ import { printWarning } from '../../../../terminal/print-warning.ts'
 import { KubernetesError, type Api } from './api.ts'
 
 const name = 'changewell-controller'
-const noteAnnotation = 'changewell.io/confirmed'
+const noteAnnotation = 'changewell.io/consumers'
 
 /** Another controller takes over a Lease that has not changed for this time. */
 const durationSeconds = 15

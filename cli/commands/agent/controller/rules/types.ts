@@ -154,6 +154,6 @@ export function parsePairs (text = ''): Map<string, string> {
 }
 
 /** Returns null for no pairs, which removes the annotation in a patch. */
-export function formatPairs (pairs: Iterable<[string, string | number]>): string | null {
+export function formatPairs (pairs: Iterable<[string, string]>): string | null {
   return [...pairs].map((pair) => pair.join('=')).sort().join() || null
 }
