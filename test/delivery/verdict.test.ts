@@ -264,3 +264,21 @@ test('never waits for a job, and counts its failure unless it was already failin
   const failedBefore = ended('failed', -40, -30, { ...job, rejected: { revision: 1, reason: 'no' } })
   t.equal(verdictAt(11, [passed, failedBefore, failed]).result, 'good')
 })
+
+test('tolerates no fault of a workload, which stands for many instances', async (t) => {
+  const others = many(7)
+  matches(t, verdictAt(60, [...others, running(-day, probed('unready', 10))]), { result: 'good' })
+  const workload = running(-day, { isWorkload: true, ...probed('unready', 10) })
+  matches(t, verdictAt(60, [...others, workload]), { result: 'bad', cause: 'unready' })
+})
+
+test('counts a blocked process as late, even after its confirmation', async (t) => {
+  const probe = { ...probed('starting').probe!, reason: 'no quota', blocked: true }
+  const starting = running(-day, { instance: 'a', values: 'late', ...probed('starting') })
+  matches(t, verdictAt(600, [...many(8), starting, running(-day, { instance: 'b', probe })]), {
+    result: 'unknown',
+    cause: 'late',
+    summary: '8 of 10 instances run with it; a is starting; b is waiting',
+    suspects: { instances: [{ problem: 'is waiting: no quota' }, { instance: 'a' }] },
+  })
+})

@@ -54,6 +54,14 @@ t.test('counts no time across an interruption, and then demands new reports', as
   t.strictSame([watch.endedAt, watch.timing(14_000).watchedMs], [null, 10_000])
 })
 
+t.test('stops only the wait for a last write while consumers start, for at most an hour', async (t) => {
+  const watches = (['last-write', 'stage', 'command'] as const).map((use) => new Watch(use, { bakeMs: 0 }))
+  for (let now = 0; now <= 61 * minute; now += 5000) {
+    for (const watch of watches) watch.countWaiting(now, { isReturning: false, cause: 'starting' })
+  }
+  t.strictSame(watches.map(({ waitedMs }) => waitedMs / minute), [1, 61, 61])
+})
+
 t.test('stops the wait while consumers return, for at most ten minutes', async (t) => {
   const watch = new Watch('stage', { bakeMs: 0 })
   watch.restartWaiting(1000)

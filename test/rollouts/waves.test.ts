@@ -2,10 +2,11 @@ import t from 'tap'
 import { nextWave, quarterOf, type Goal, type Size } from '../../model/rollout/waves.ts'
 import fc, { holds } from '../support/fast-check.ts'
 
-/** @param text such as `4 1 ~2`: the sizes of the programs, with a tilde for the cheap ones */
+/** @param text such as `4 1+ ~2`: the sizes of the programs, with a plus for each spare, and a tilde if cheap */
 function programsOf (text: string): Size[] {
-  return text.split(' ').map((word) => (
-    { size: Number(word.replace('~', '')), picked: 0, isCheap: word.startsWith('~') }))
+  return text.split(' ').map((word) => ({
+    size: parseInt(word.replace('~', '')), spares: word.split('+').length - 1, picked: 0, isCheap: word.startsWith('~'),
+  }))
 }
 
 /** Returns the counts of each wave. An exclamation mark follows the long ones. */
@@ -40,6 +41,13 @@ t.test('holds the first of many single instances for long only if no stage has p
   t.strictSame(play(programsOf('1 1 1'), 'rest'), ['100!', '010', '001!'])
   t.strictSame(play(programsOf('1 1 1'), 'rest', true), ['100', '010', '001!'])
   t.strictSame(play(programsOf('2 1'), 'rest', true), ['10!', '10', '01!'])
+})
+
+t.test('starts with one spare, and gives all others the trial in the first stage', async (t) => {
+  t.strictSame(play(programsOf('1+ 1+ 1+'), 5), ['100!', '011'])
+  t.strictSame(play(programsOf('8 1 1+ 2++'), 5), ['0010!', '1002'])
+  t.strictSame(play(programsOf('3+++'), 5), ['1', '2'])
+  t.strictSame(play(programsOf('1+ ~2'), 5), ['01!', '10'], 'after the cheap programs')
 })
 
 t.test('leaves at most a quarter of new processes to the last write', async (t) => {

@@ -139,7 +139,7 @@ const overflow = {
   'test/backup': ['interruptions'],
   'test/cluster': ['disks', 'fault-tolerance', 'history-limits', 'many-readers', 'membership', 'recover', 'restart'],
   'test/delivery': ['churn'],
-  'test/delivery/weather': ['percentages', 'weather'],
+  'test/delivery/weather': ['percentages', 'weather', 'workloads'],
   'test/discovery': ['joining'],
   'test/expiry': ['faults'],
   'test/fairness': ['greedy'],

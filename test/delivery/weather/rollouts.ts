@@ -3,6 +3,7 @@ import { isRolling, type ProposalRecord } from '../../../model/proposal-record.t
 import { hasStarted, type StageRequest } from '../../../model/rollout-record.ts'
 import { refusedParts } from '../../../model/trial.ts'
 import type { Command, CommandDraft, Operation, Outcome } from '../../../model/types.ts'
+import type { Verdict } from '../../../model/verdict/types.ts'
 import { Inquiries, type VerdictQuery } from '../../../plugins/consumers/inquiries.ts'
 import type { Report } from '../../../plugins/consumers/reports.ts'
 import { pickOf, programOf } from '../../../plugins/consumers/sighting.ts'
@@ -48,6 +49,7 @@ export class Rollouts implements Feed {
   readonly #alarms: RolloutAlarms
   /** Each function updates one stream. */
   readonly #streams = new Set<(isWrite: boolean) => void>()
+  #started = 0
 
   private constructor (cluster: Cluster, random: Random, database: Database, options: RolloutOptions) {
     const { isInRing = false, observe = ({ propose }) => propose } = options
@@ -103,8 +105,9 @@ export class Rollouts implements Feed {
     return { tenants: [...this.#database.catalog.tenantByName(tenant)!.path], inherit: this.#isInRing }
   }
 
+  /** The newest rollout. */
   get record (): ProposalRecord {
-    return this.#database.proposals.byId.get(1)!
+    return this.#database.proposals.byId.get(this.#started)!
   }
 
   /** Lists the events since the start, for a failure. */
@@ -117,8 +120,19 @@ export class Rollouts implements Feed {
   }
 
   async start (stages: StageRequest[]): Promise<void> {
-    await this.#apply(await startProposal(this.#database, [put('new')], stages))
-    await this.#tick()
+    const draft = await startProposal(this.#database, [put('new')], stages)
+    this.#started++
+    await this.#apply(draft)
+    if (this.#started === 1) await this.#tick()
+  }
+
+  /** Writes a value without a rollout. Returns a function that judges the write, like `--wait`. */
+  async write (value: string): Promise<() => Promise<Verdict>> {
+    const since = this.#database.revision
+    const writtenAt = this.#cluster.clock.now()
+    await this.#apply({ kind: 'write', compare: [], then: [put(value)] })
+    const query = { tenant: 0, since, until: this.#database.revision, writtenAt, bakeMs: 0, watchedMs: 0 }
+    return () => this.#inquiries().judge(query)
   }
 
   open (node: Node, { report, receive }: Reader): Stream {
@@ -166,7 +180,7 @@ export class Rollouts implements Feed {
 
   /** True if the tenant of the processes has the new value, also as an override. */
   get #isChangeWritten (): boolean {
-    const record = this.#database.proposals.byId.get(1)
+    const record = this.#database.proposals.byId.get(this.#started)
     if (record === undefined) return false
     return record.state === 'applied' || (this.#isInRing && isRolling(record) && record.rollout!.stages.some(hasStarted))
   }
