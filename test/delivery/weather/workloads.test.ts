@@ -114,11 +114,11 @@ test('waits for no workload that has said goodbye, and tries it again after its 
 
 for (const roles of [['spare'], ['workload', 'spare']] as const) {
   test(`continues after the goodbye of ${roles.join(' and ')} during the start of a trial`, async (t) => {
-    const { clock, rollouts, web, event, result } = await sceneOf([{}, {}])
+    const { clock, rollouts, all, event, result } = await sceneOf([{}, {}])
     await rollouts.start(stages)
     await event('stage-started')
     await clock.pass(3000)
-    web.leave([...roles])
+    all.find(({ trials }) => trials.size > 0)!.leave([...roles])
     t.match(await result(), /^good/, rollouts.describeEvents())
   })
 }
