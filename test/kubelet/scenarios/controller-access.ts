@@ -79,7 +79,7 @@ test('gives a sealed value only to a Secret, even if the program prints it', asy
 
   const caught = await seal(app, 'FAULT', bad, '--stages', '5%:5s')
   t.comment(caught.output)
-  matches(t, caught, { status: exitCodes.takenBack, output: /exit code 3/ })
+  matches(t, caught, { status: exitCodes.takenBack, output: /exited with code 3/ })
   await t.resolves(app.untilClean(), 'no extra pod or copy stays')
   t.match(JSON.stringify(app.extraPodsEver), containing(bad), 'Kubernetes has the value in the termination message')
   t.equal(await secretData('FAULT'), 'none')

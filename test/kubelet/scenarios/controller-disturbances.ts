@@ -112,7 +112,7 @@ async function helmUpgrade (app: App, image: string): Promise<void> {
   const chart = mkdtempSync(join(tmpdir(), 'chart-'))
   mkdirSync(join(chart, 'templates'))
   writeFileSync(join(chart, 'Chart.yaml'), 'apiVersion: v2\nname: service\nversion: 1.0.0\n')
-  for (const [index, manifest] of app.manifests().entries()) {
+  for (const [index, manifest] of Object.values(app.manifests()).flat().entries()) {
     writeFileSync(join(chart, `templates/${index}.yaml`), JSON.stringify(manifest).replace(images.busybox, image))
   }
   await helm('upgrade', '--install', app.name, chart, '--namespace', app.team.name)

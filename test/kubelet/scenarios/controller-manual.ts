@@ -16,7 +16,7 @@ const shop = new Team(store, 'shop', 'acme/production')
 const checkout = new App(shop, 'checkout', { replicas: 3 })
 // An import must not turn these texts into other values.
 const data = { GREETING: 'hello', TIME_ZONE: 'UTC', RATE: '1.10', DEBUG: 'true', EMPTY: '', LIMITS: '{ "a": 1 }\n' }
-const [, service, deployment] = checkout.manifests() as any[]
+const [service, deployment] = checkout.manifests().workload as any[]
 deployment.spec.template.spec.containers[0].command = ['sh', '-c', `case $TIME_ZONE in
   UTC | Europe/Berlin) exec sh /service.sh ;;
   *) echo "unknown time zone $TIME_ZONE" >/dev/termination-log; exit 1 ;;

@@ -15,8 +15,8 @@ export const controllerChart = join(project, 'deploy/helm/controller')
 export const exitCodes = { applied: 0, takenBack: 4 }
 /** The faults of `harness/busybox-service.sh`, and what Kubernetes says about them. */
 export const reasons = {
-  crash: /exit code 3.*cannot start with crash/,
-  'late-crash': /exit code 3/,
+  crash: /exited with code 3.*cannot start with crash/,
+  'late-crash': /exited with code 3/,
   hang: /Readiness probe failed.*(deadline exceeded|Timeout)/,
   leak: /OOMKilled/,
   unready: /Readiness probe failed.*404/,
@@ -105,7 +105,11 @@ export class Team extends Namespace {
   async deploy (name: string, options: AppOptions = {}): Promise<App> {
     const app = new App(this, name, options)
     await app.createCollection()
-    await this.apply(...app.manifests())
+    const { data, workload } = app.manifests()
+    await this.apply(...data)
+    // Pods that start without their values would first be replaced.
+    await until(async () => (await app.configMap()).data !== undefined, `the values of ${name}`)
+    await this.apply(...workload)
     await app.untilReported()
     return app
   }
@@ -162,7 +166,7 @@ export class App {
     }
   }
 
-  manifests (): object[] {
+  manifests (): { data: object[], workload: object[] } {
     const { name, options: { kind = 'Deployment', replicas = 1, source = 'envFrom', hasSecret, strategy, annotations } } = this
     const labels = { app: name }
     const managed = { apiVersion: 'v1', metadata: { name, annotations: { 'changewell.io/collection': this.collection } } }
@@ -182,12 +186,13 @@ export class App {
     const volumes = source === 'files' ? [{ name: 'settings', configMap: { name } }] : undefined
     const template = { metadata: { labels }, spec: { containers: [container], volumes } }
     const spec = { selector: { matchLabels: labels }, template, strategy, ...kind !== 'DaemonSet' && { replicas } }
-    return [
-      { kind: 'ConfigMap', ...managed },
-      ...hasSecret ? [{ kind: 'Secret', ...managed }] : [],
-      { apiVersion: 'v1', kind: 'Service', metadata: { name }, spec: { selector: labels, ports: [{ port: 8080 }] } },
-      { apiVersion: 'apps/v1', kind, metadata: { name, annotations }, spec },
-    ]
+    return {
+      data: [...hasSecret ? [{ kind: 'Secret', ...managed }] : [], { kind: 'ConfigMap', ...managed }],
+      workload: [
+        { apiVersion: 'v1', kind: 'Service', metadata: { name }, spec: { selector: labels, ports: [{ port: 8080 }] } },
+        { apiVersion: 'apps/v1', kind, metadata: { name, annotations }, spec },
+      ],
+    }
   }
 
   #select (pods: Iterable<Pod>, isExtra: boolean): Pod[] {
@@ -238,8 +243,8 @@ export class App {
 
   /** Returns the newest rollout of the tenant. */
   async rollout (): Promise<any> {
-    const { rollouts } = await this.team.store.request<{ rollouts: any[] }>('GET', '/rollouts')
-    return rollouts.find(({ tenants }) => tenants.includes(this.tenant))
+    const { rollouts } = await this.team.store.request('GET', `/rollouts?all=true&tenant=${this.tenant}`)
+    return rollouts[0]
   }
 
   /** Writes a key with one stage, and waits for the result. */
