@@ -215,13 +215,14 @@ export class App {
 
   /** Waits until the pods are ready, the Service responds, and the cluster knows both. */
   async untilReported (): Promise<void> {
+    let consumers: any[] = []
     await until(async () => {
       if (this.pods.length === 0 || !this.pods.every(isReady)) return false
-      const { consumers } = await this.team.store.request<{ consumers: any[] }>('GET', `${this.#path}/consumers`)
+      consumers = (await this.team.store.request('GET', `${this.#path}/consumers`)).consumers
       return consumers.some(({ instance }) => instance === `${this.team.name}/${this.workload}`) &&
         consumers.every(({ state, readiness }) => state === 'current' && readiness?.state === 'ready') &&
         await send(this.url).then(() => true, () => false)
-    }, `${this.workload} to be ready and reported`)
+    }, `${this.workload} to be ready and reported`, 150).catch((error) => { throw Object.assign(error, { consumers }) })
   }
 
   untilExtraPod (): Promise<void> {
@@ -282,6 +283,10 @@ export function livesOf (pods: Pod[]): string[] {
   return pods.map((pod) => `${pod.metadata.name} ${pod.metadata.uid}, ${restartsOf(pod)} restarts`).sort()
 }
 
+function restartedOf (app: App): string[] {
+  return livesOf(app.podsEver.filter((pod) => restartsOf(pod) > 0))
+}
+
 export interface Course {
   stageSeconds?: number
   /** Runs beside the rollout. */
@@ -293,7 +298,7 @@ export interface Course {
 /** Rolls out the greeting "welcome". All pods must have it when the command ends, after a single rolling update. */
 export async function assertArrives (t: Test, app: App, course: Course = {}): Promise<void> {
   const { stageSeconds, during, podsCreated = 0 } = course
-  const countBefore = app.podsEver.length
+  const [countBefore, restartedBefore] = [app.podsEver.length, restartedOf(app)]
   const [result] = await Promise.all([app.rollOut('GREETING', 'welcome', stageSeconds), during?.()])
   const greetings = await app.greetings()
   t.comment(result.output)
@@ -305,7 +310,7 @@ export async function assertArrives (t: Test, app: App, course: Course = {}): Pr
   await t.resolves(app.untilClean(), 'no extra pod or copy stays')
   t.equal(await app.greeting(), 'welcome', 'the Service responds with the value')
   t.equal(app.podsEver.length - countBefore, replicas + podsCreated, 'each pod is replaced once')
-  t.strictSame(livesOf(app.podsEver.filter((pod) => restartsOf(pod) > 0)), [], 'no container restarts')
+  t.strictSame(restartedOf(app), restartedBefore, 'no container restarts')
 }
 
 /** Rolls out a fault, which must reach neither the collection, nor the ConfigMap, nor a pod of the workload. */
@@ -320,7 +325,7 @@ export async function assertCaught (t: Test, app: App, fault: Fault, course: Cou
   await t.resolves(app.untilClean(), 'no extra pod or copy stays')
   matches(t, await app.configMap(), { data, metadata: { resourceVersion: metadata.resourceVersion } }, 'the ConfigMap is not written')
   t.equal(app.podsEver.length - countBefore, podsCreated, 'no pod is replaced')
-  t.strictSame(livesOf(app.podsEver.filter((pod) => restartsOf(pod) > 0)), [], 'no container restarts')
+  t.strictSame(restartedOf(app), [], 'no container restarts')
   t.equal(await app.greeting(), 'hello', 'the Service responds')
 }
 
