@@ -2,9 +2,11 @@
  * A namespace in memory for the rules of the controller. It stores what they write, and has no kubelet: a test sets the
  * status of each pod. test/kubernetes/controller.test.ts checks the same writes against a real API server.
  */
-import mergePatch from 'json-merge-patch'
+import { createRequire } from 'node:module'
 import { decide } from '../../cli/commands/agent/controller/rules/decide.ts'
 import { idOf, type Action, type Collection, type Feed, type Plan } from '../../cli/commands/agent/controller/rules/types.ts'
+
+const mergePatch = createRequire(import.meta.url)('json-merge-patch')
 
 export const tenant = 'acme/checkout'
 export const now = Date.parse('2026-01-01T12:00:00Z')
