@@ -23,9 +23,9 @@ export const job = Type.Optional(Type.Boolean({
 }))
 
 export const workload = Type.Optional(Type.Boolean({
-  description: 'True if a controller reports for all instances of the program. No rollout picks it. If the reports stop, it counts as missing, and not as failed.',
+  description: 'True if a controller reports for all instances of the program. No rollout picks it. If the reports stop, it counts as missing, and not as failed. Cannot be combined with `job`.',
 }))
 
 export const spare = Type.Optional(Type.Boolean({
-  description: 'True if a controller reports for an extra instance, which exists only during a trial. A rollout picks it first, and no write waits for it.',
+  description: 'True if a controller reports for an extra instance, which exists only during a trial. A rollout picks it first, and no write waits for it. Cannot be combined with `job` or `workload`.',
 }))

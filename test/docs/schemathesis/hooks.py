@@ -56,6 +56,8 @@ inexpressible = re.compile("|".join([
     "must be a public key", "must be a certificate", "must be a URL such as", "cannot be combined with keysUrl", "^requires clientId",
     "must have callbackUrl", "^is required with `failed`", "is already used by the issuer",
     "is not a point on the curve",
+    # The descriptions of these fields of a report state how they depend on each other.
+    "^requires the state `starting`", "^cannot be combined with `job`",
     # Stages depend on the stored rings and checks, and on the changes. The description of `ring` states its rule.
     "names no ring", "is neither a ring nor a percentage", "names a health check that does not exist", "for a write that puts no key",
     "must be a percentage above", "must be above the earlier percentages", "ring of an earlier stage", "^requires a parent",
