@@ -35,7 +35,9 @@ export function summaryOf (standings: Standing[]): string {
     const names = present.filter((each) => states.includes(shownState(each))).map(nameOf).sort()
     return names.length === 0 ? [] : `${listOf(names)} ${names.length === 1 ? one : several}`
   })
-  return [`${running} of ${count(present.length, 'instance')} ${running === 1 || present.length === 1 ? 'runs' : 'run'} with it`, ...rest].join('; ')
+  const noun = present.every(({ process }) => process.isWorkload) ? 'workload' : 'instance'
+  const verb = running === 1 || present.length === 1 ? 'runs' : 'run'
+  return [`${running} of ${count(present.length, noun)} ${verb} with it`, ...rest].join('; ')
 }
 
 function shownState ({ state, process }: Standing): ShownState {

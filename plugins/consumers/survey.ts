@@ -55,7 +55,7 @@ export function groupsOf<Item> (items: Item[], reportOf: (item: Item) => Report,
 
 /** Returns the newest report of each listed consumer. */
 function listed (reports: AgedReport[], { since, until }: SurveyRange): AgedReport[] {
-  const newest = new Map(reports.sort((a, b) => b.ageMs - a.ageMs).map((report) => [listKeyOf(report), report]))
+  const newest = new Map(reports.sort((a, b) => b.ageMs - a.ageMs).map((report) => [keyOf(report), report]))
   const selectsWrite = since !== undefined || until !== undefined
   const isHiddenSpare = (report: Report): boolean => report.spare === true && (selectsWrite || isIdle(report))
   const present = [...newest.values()].filter((report) => !hasLeft(report) && !isHiddenSpare(report))
@@ -63,11 +63,6 @@ function listed (reports: AgedReport[], { since, until }: SurveyRange): AgedRepo
   // The `--wait` of older releases would wait for an instance that has failed before the write, and has been replaced.
   const running = new Set(present.filter((report) => !report.stopped && !isSilent(report)).map(programOf))
   return present.filter((report) => !hasFailedBefore(report, since ?? until) || !running.has(programOf(report)))
-}
-
-/** A spare has another instance in each trial. */
-function listKeyOf (report: Report): string {
-  return (report.spare === true ? report.streamKey : undefined) ?? keyOf(report)
 }
 
 function isIdle ({ trial, rejected, readiness }: Report): boolean {

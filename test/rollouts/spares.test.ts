@@ -90,7 +90,7 @@ t.test('gives the trial to all spares of a program, also while one is starting',
   matches(t, fleet.record(id).rollout!.stages, [{ state: 'confirming' }])
 })
 
-t.test('lists a spare only while it is busy, with its last instance', async (t) => {
+t.test('lists a spare only while it is busy', async (t) => {
   const fleet = await Fleet.create(t, node)
   await addWorkload(fleet)
   const spare = await addSpare(fleet)
@@ -98,9 +98,9 @@ t.test('lists a spare only while it is busy, with its last instance', async (t) 
   matches(t, await listOf(fleet), idle)
 
   const readiness = { state: 'starting', reason: 'no quota', blocked: true }
-  spare.facts = { spare: true, instance: 'extra-1', revision: 0, readiness }
+  spare.facts = { spare: true, revision: 0, readiness }
   await spare.report()
-  const busy = { instance: 'extra-1', spare: true, state: 'current', readiness }
+  const busy = { instance: 'extra', spare: true, state: 'current', readiness }
   matches(t, (await listOf(fleet)).consumers, [busy, { instance: 'all' }])
   matches(t, await listOf(fleet, '&since=0'), idle, 'not for one write')
 
@@ -119,6 +119,6 @@ t.test('counts no spare in the verdict on a write, or as a failing program', asy
   await waitFor(() => workload.revision >= revision, 'the write')
   await Promise.all([workload.report(), spare.report()])
   const { body } = await node.post('/verdicts', { tenants: [fleet.tenant], since, until: revision })
-  matches(t, body, { result: 'good', summary: '1 of 1 instance runs with it' })
+  matches(t, body, { result: 'good', summary: '1 of 1 workload runs with it' })
   t.strictSame((await node.get(`${pathOf(`${fleet.tenant}/web`)}/failing-programs`)).body.programs, [])
 })

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { stderr, stdin } from 'node:process'
 import { buffer } from 'node:stream/consumers'
 import type { Command } from 'commander'
@@ -43,7 +44,8 @@ Examples:
 async function run (path: string, target: Target, options: Options): Promise<void> {
   if (options.inParts && options.revertOnFailure) throw new ExplainedError('--revert-on-failure needs one atomic write. Remove --in-parts.', 2)
   try {
-    const { source, warnings, hidden, others } = path === '-'
+    // Earlier releases read a folder with this name.
+    const { source, warnings, hidden, others } = path === '-' && !existsSync(path)
       ? await readStandardInput(target, options)
       : await openFiles(path, target, options)
     for (const warning of warnings) printWarning(warning)
