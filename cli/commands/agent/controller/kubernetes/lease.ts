@@ -13,7 +13,7 @@ const durationSeconds = 15
 /** The holder stops this long after its last renewal, and so before another one starts. */
 const heldMs = 10_000
 const roundMs = 2000
-const timeoutMs = 3000
+const timeoutMs = 5000
 
 export class Lease {
   /** A text that each holder passes on to the next one. */
@@ -24,6 +24,8 @@ export class Lease {
   #isReleased = false
   /** The time at which this process first saw a version. The clocks of others do not count. */
   #seen = { version: '', at: 0 }
+  /** Saves the holder a read before each renewal. */
+  #writtenVersion: string | undefined
   #problem = ''
 
   constructor (api: Api, identity: string) {
@@ -46,8 +48,8 @@ export class Lease {
    */
   async keep (signal: AbortSignal): Promise<void> {
     while (await sleep(roundMs, true, { signal }).catch(() => false)) {
-      if (!this.isHeld) throw new ExplainedError(`lost the Lease ${name}. ${this.#problem}`)
-      await this.#renew()
+      if (this.isHeld) await this.#renew()
+      if (!this.isHeld) throw new ExplainedError(`lost the Lease ${name}. ${this.#problem}`.trim())
     }
     this.#isReleased = true
     await this.#renew()
@@ -56,7 +58,10 @@ export class Lease {
   async #renew (): Promise<void> {
     const startedAt = performance.now()
     try {
-      await this.#write(await this.#read())
+      const version = this.#writtenVersion ?? await this.#read()
+      // After a failure, the Lease can have any version.
+      this.#writtenVersion = undefined
+      this.#writtenVersion = await this.#write(version)
       this.#heldUntil = startedAt + heldMs
       this.#problem = ''
     } catch (error) {
@@ -66,8 +71,8 @@ export class Lease {
     }
   }
 
-  /** Returns undefined if there is no Lease. Throws if another controller holds it. */
-  async #read (): Promise<V1Lease | undefined> {
+  /** Returns the version, or undefined without a Lease. Throws if another controller holds it. */
+  async #read (): Promise<string | undefined> {
     const found = await this.#api.call<V1Lease>({ verb: 'get', kind: 'Lease', name, timeoutMs })
       .catch((error) => {
         if (error instanceof KubernetesError && error.status === 404) return undefined
@@ -79,21 +84,19 @@ export class Lease {
     const holder = found.spec?.holderIdentity ?? ''
     const hasExpired = performance.now() > this.#seen.at + durationSeconds * 1000
     if (holder !== '' && holder !== this.#identity && !hasExpired) {
+      // A person can edit or delete the Lease before its time is up.
+      this.#heldUntil = 0
       throw new Error(`${holder} holds it`)
     }
     const isFirstTime = this.#heldUntil === 0
     if (isFirstTime) this.note = annotations?.[noteAnnotation] ?? ''
-    return found
+    return version
   }
 
-  /** Fails if another controller has written the Lease since it was read. */
-  async #write (found: V1Lease | undefined): Promise<void> {
+  /** Returns the new version. Fails if the Lease no longer has the given one. */
+  async #write (resourceVersion: string | undefined): Promise<string> {
     const body = {
-      metadata: {
-        name,
-        resourceVersion: found?.metadata!.resourceVersion,
-        annotations: { [noteAnnotation]: this.note },
-      },
+      metadata: { name, resourceVersion, annotations: { [noteAnnotation]: this.note } },
       spec: {
         holderIdentity: this.#isReleased ? '' : this.#identity,
         leaseDurationSeconds: durationSeconds,
@@ -101,7 +104,8 @@ export class Lease {
         renewTime: new Date().toISOString().replace('Z', '000Z'),
       },
     }
-    const verb = found === undefined ? 'create' : 'update'
-    await this.#api.call({ verb, kind: 'Lease', name, body, timeoutMs })
+    const verb = resourceVersion === undefined ? 'create' : 'update'
+    const written = await this.#api.call<V1Lease>({ verb, kind: 'Lease', name, body, timeoutMs })
+    return written.metadata!.resourceVersion!
   }
 }

@@ -24,6 +24,8 @@ type WatchEvent<Item> =
 const watchSeconds = 30
 const watchTimeoutMs = 40_000
 const retryMs = 1000
+/** Each attempt lists all objects, even if only the right to watch them is missing. */
+const retryMsMax = 16_000
 const pageItems = 100
 
 /** A local copy of the objects of one kind. Only the server changes it, so it never goes back. */
@@ -35,6 +37,7 @@ export class Mirror<Item extends KubernetesObject> {
   readonly #onChange: () => void
   #items = new Map<string, Item>()
   #version = ''
+  #retryMs = retryMs
 
   constructor (api: Api, options: MirrorOptions<Item>, onChange: () => void) {
     this.#api = api
@@ -51,14 +54,22 @@ export class Mirror<Item extends KubernetesObject> {
     for (;;) {
       try {
         await this.#list()
-        // The second promise slows down the loop if a proxy ends each watch at once.
-        for (;;) await Promise.all([this.#watch(), sleep(retryMs)])
+        await this.#follow()
       } catch (error) {
-        // The server no longer has the changes since our version, which is normal.
-        const hasExpired = error instanceof KubernetesError && error.status === 410
-        if (!hasExpired) this.#fail(error as Error)
-        await sleep(retryMs)
+        this.#fail(error as Error)
       }
+      await sleep(this.#retryMs)
+      this.#retryMs = Math.min(retryMsMax, 2 * this.#retryMs)
+    }
+  }
+
+  /** Returns when the server no longer has the changes since our version, which is normal. */
+  async #follow (): Promise<void> {
+    try {
+      // The second promise slows down the loop if a proxy ends each watch at once.
+      for (;;) await Promise.all([this.#watch(), sleep(retryMs)])
+    } catch (error) {
+      if (!(error instanceof KubernetesError && error.status === 410)) throw error
     }
   }
 
@@ -89,6 +100,7 @@ export class Mirror<Item extends KubernetesObject> {
     const stream = await this.#api.stream({ verb: 'get', kind, query, timeoutMs: watchTimeoutMs })
     if (this.problem !== null) this.#onChange()
     this.problem = null
+    this.#retryMs = retryMs
     let rest = ''
     for await (const chunk of stream.setEncoding('utf8')) {
       const lines = (rest + chunk).split('\n')
