@@ -3,6 +3,8 @@ import type {} from 'fastify'
 import { firstClusterVersion, supportedClusterVersion } from '../model/cluster-version.ts'
 import { checkVariables, textsOf, type Environment, type Setting } from './read-settings.ts'
 
+const serviceAccountDirDefault = '/var/run/secrets/kubernetes.io/serviceaccount'
+
 declare module 'fastify' {
   interface FastifyInstance {
     config: Config
@@ -96,7 +98,7 @@ const schemas = {
   }),
   kubernetesPod: text({ default: '', description: 'Name of this pod. Defaults to the host name.' }),
   kubernetesServiceAccountDir: text({
-    default: '/var/run/secrets/kubernetes.io/serviceaccount', description: 'Directory with the token, ca.crt and namespace of the service account',
+    default: serviceAccountDirDefault, description: 'Directory with the token, ca.crt and namespace of the service account',
   }),
   removeGoneSeconds: seconds(0, 0, 31_536_000,
     'Time after which the leader removes a member whose pod no longer exists. Kubernetes only. 0 disables removal.'),
@@ -300,6 +302,11 @@ export function kubernetesApiServer (environment: Environment = process.env): st
   const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '443' } = environment
   if (host === '') return null
   return host.includes(':') ? `https://[${host}]:${port}` : `https://${host}:${port}`
+}
+
+/** Returns the directory in which a pod finds the credentials of its service account. */
+export function serviceAccountDirectory (environment: Environment = process.env): string {
+  return environment.CHANGEWELL_KUBERNETES_SERVICE_ACCOUNT_DIR || serviceAccountDirDefault
 }
 
 /** Returns the environment of this process with additional variables, for a child process. */

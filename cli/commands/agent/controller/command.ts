@@ -9,6 +9,7 @@ import { readPrivateKey } from '../../../sealing/key-files.ts'
 import { unsealOption, type UnsealOptions } from '../../../sealing/opener.ts'
 import { Api } from './kubernetes/api.ts'
 import { Lease } from './kubernetes/lease.ts'
+import { findServer } from './kubernetes/server.ts'
 import { Loop } from './loop.ts'
 
 interface Options extends UnsealOptions {
@@ -52,7 +53,7 @@ async function run (options: Options, command: Command): Promise<void> {
   if (unseal.length > 0 && !secrets) command.error('--unseal needs --secrets')
   const keys = await Promise.all(unseal.map(readPrivateKey))
   const connection = await clientOptionsOf(url)
-  const api = await Api.open(namespace)
+  const api = new Api(await findServer(), namespace)
   // Each replica would repeat what the events say.
   process.removeAllListeners('warning')
 

@@ -2,12 +2,10 @@
  * Requests to the API server, as plain JSON. The typed calls of the library drop the fields that it
  * does not know, and an extra pod needs all fields of its template (docs/decisions/0196).
  */
-import { once } from 'node:events'
 import type { IncomingMessage } from 'node:http'
-import { Agent, request, type RequestOptions } from 'node:https'
+import { request, type RequestOptions } from 'node:https'
 import { text } from 'node:stream/consumers'
-import type { KubeConfig } from '@kubernetes/client-node'
-import { ExplainedError } from '../../../../../lib/explained-error.ts'
+import type { Server } from './server.ts'
 
 const versions = {
   ConfigMap: 'v1',
@@ -59,32 +57,11 @@ const timeoutMsDefault = 35_000
 /** The objects of one namespace. */
 export class Api {
   readonly namespace: string
-  readonly #config: KubeConfig
-  readonly #agent = new Agent({ keepAlive: true })
+  readonly #server: Server
 
-  private constructor (config: KubeConfig, namespace: string) {
-    this.#config = config
+  constructor (server: Server, namespace = server.namespace ?? 'default') {
+    this.#server = server
     this.namespace = namespace
-  }
-
-  /** Uses `KUBECONFIG`, `~/.kube/config` or the ServiceAccount of the pod, in this order. */
-  static async open (namespace: string | undefined): Promise<Api> {
-    const { KubeConfig } = await import('@kubernetes/client-node').catch((error: Error) => {
-      throw new ExplainedError(`cannot load the client for Kubernetes: ${error.message}\n` +
-        'Install it: npm install @kubernetes/client-node@1.4')
-    })
-    const config = new KubeConfig()
-    try {
-      config.loadFromDefault()
-    } catch (error) {
-      throw new ExplainedError(`cannot read the kubeconfig: ${(error as Error).message}`)
-    }
-    if (config.getCurrentCluster()?.server.startsWith('https:') !== true) {
-      throw new ExplainedError('found no Kubernetes cluster with HTTPS. Run the controller in a ' +
-        'pod, or set KUBECONFIG.')
-    }
-    const context = config.getContextObject(config.getCurrentContext())
-    return new Api(config, namespace ?? context?.namespace ?? 'default')
   }
 
   /** @throws KubernetesError, or the error of the connection */
@@ -100,15 +77,9 @@ export class Api {
     const options: RequestOptions = {
       method,
       headers: { 'content-type': contentType, 'content-length': content.length },
-      signal: AbortSignal.timeout(timeoutMs),
     }
-    await this.#config.applyToHTTPSOptions(options)
-    // The agent of the library would make a handshake for each request.
-    if (this.#config.getCurrentCluster()!.proxyUrl === undefined) options.agent = this.#agent
-
-    // The response also reports an error that comes after the headers.
-    const sent = request(this.#urlOf(call), options).on('error', () => {}).end(content)
-    const [response] = await once(sent, 'response') as [IncomingMessage]
+    await this.#server.authorize(options)
+    const response = await send(this.#urlOf(call), options, content, timeoutMs)
     const status = response.statusCode!
     if (status < 300) return response
     const message = messageIn(await text(response))
@@ -119,18 +90,36 @@ export class Api {
   }
 
   #urlOf ({ verb, kind, name = '', query }: Call): string {
-    const server = this.#config.getCurrentCluster()!.server.replace(/\/$/, '')
     const root = versions[kind] === 'v1' ? 'api/v1' : `apis/${versions[kind]}`
-    const list = `${server}/${root}/namespaces/${this.namespace}/${kind.toLowerCase()}s`
+    const list = `${this.#server.url}/${root}/namespaces/${this.namespace}/${kind.toLowerCase()}s`
     const path = verb === 'create' || name === '' ? list : `${list}/${name}`
     return `${path}?${new URLSearchParams(query)}`
   }
 }
 
+/** The timeout includes the body of the response, which then fails. */
+function send (
+  url: string, options: RequestOptions, content: Buffer, timeoutMs: number
+): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => {
+    let response: IncomingMessage | undefined
+    const sent = request(url, options, (received) => resolve(response = received))
+    const timer = setTimeout(() => {
+      const error = new Error(`the API server has not responded for ${timeoutMs / 1000} seconds`)
+      const open = response ?? sent
+      open.destroy(error)
+    }, timeoutMs)
+    sent.on('error', reject).on('close', () => clearTimeout(timer)).end(content)
+  })
+}
+
 function contentOf ({ verb, kind, body }: Call): string {
   if (body === undefined) return ''
   const isObject = verb !== 'patch' && verb !== 'delete'
-  return JSON.stringify(isObject ? { apiVersion: versions[kind], kind, ...body } : body)
+  const json = JSON.stringify(isObject ? { apiVersion: versions[kind], kind, ...body } : body)
+  // The server reads the body of `apply` as YAML, which refuses or changes these characters.
+  return json.replace(/[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g, (character) => (
+    `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`))
 }
 
 /** A proxy can respond with a page instead of a `Status`. */
