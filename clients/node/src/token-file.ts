@@ -7,7 +7,8 @@ import { ChangewellError, messageOf } from './error.ts'
  */
 export function tokenReader (path: string): () => Promise<string> {
   let last: string | null = null
-  return async () => {
+  let reading: Promise<string> | null = null
+  async function read (): Promise<string> {
     try {
       const token = (await readFile(path, 'utf8')).trim()
       if (token === '') throw new Error('the file is empty')
@@ -19,4 +20,6 @@ export function tokenReader (path: string): () => Promise<string> {
     }
     return last
   }
+  // The replicas of a controller report at the same moment, and so share one read.
+  return () => (reading ??= read().finally(() => { reading = null }))
 }

@@ -34,6 +34,10 @@ const outageMs = 60_000
 /** After these errors, the last trial of a replica does not end by itself. */
 const refusals = ['UNAUTHENTICATED', 'FORBIDDEN', 'TENANT_NOT_FOUND']
 
+/** Hundreds of replicas that open at once would keep a slow machine from renewing the Lease. */
+const openGapMs = 5
+let lastOpening = Promise.resolve()
+
 export class Subscription {
   readonly consumer: Consumer
   /** The last revision with which the program ran well. A later write can be blamed. */
@@ -108,6 +112,7 @@ export class Subscription {
   async #open (): Promise<void> {
     const { id, role, tenant, collections, name, instance } = this.consumer
     for (;;) {
+      await (lastOpening = lastOpening.then(() => sleep(openGapMs)))
       try {
         return this.#follow(await openReplica({
           ...this.#context.connection,
