@@ -35,8 +35,8 @@ secrets:
 # Enough for 200 Deployments with small tenants. Each workload keeps two copies of its tenant in memory.
 resources:
   requests:
-    cpu: 50m
-    memory: 192Mi
+    cpu: 100m
+    memory: 160Mi
   limits:
     memory: 512Mi
 

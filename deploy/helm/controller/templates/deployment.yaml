@@ -49,6 +49,8 @@ spec:
           {{- /* Helm parses a tag of digits as a number. */}}
           image: {{ printf "%s:%s" .Values.image.repository (ternary $tag (toJson $tag) (kindIs "string" $tag)) | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
+          # With these options, V8 collects garbage before the heap has grown much.
+          command: [node, --max-semi-space-size=4, --heap-growing-percent=50, /changewell/dist/app/main.js]
           args:
             - controller
             - --namespace={{ .Release.Namespace }}
