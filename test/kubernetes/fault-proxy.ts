@@ -2,6 +2,7 @@ import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Agent, createServer, request, type Server } from 'node:https'
 import type { AddressInfo, Socket } from 'node:net'
+import { Transform } from 'node:stream'
 import type { Test } from 'tap'
 import type { KubeApiserver } from './kube-apiserver.ts'
 
@@ -15,7 +16,9 @@ export type Fault =
   /** Forwards the call but drops the response. */
   'response lost' |
   /** Forwards the call and holds back the response until the promise resolves. */
-  { until: Promise<unknown> }
+  { until: Promise<unknown> } |
+  /** Shows a field to the client under another name, which must have the same length. */
+  { field: string, alias: string }
 
 export interface Call {
   method: string
@@ -29,6 +32,7 @@ export class FaultProxy {
   readonly calls: Call[] = []
   readonly #server: Server
   readonly #sockets = new Set<Socket>()
+  readonly #watches = new Set<IncomingMessage>()
   #faultFor: (call: Call) => Fault = () => null
   #isDisconnected = false
 
@@ -47,7 +51,7 @@ export class FaultProxy {
     })
   }
 
-  static async start (t: Test, target: KubeApiserver): Promise<FaultProxy> {
+  static async start (t: Pick<Test, 'teardown'>, target: KubeApiserver): Promise<FaultProxy> {
     const proxy = new FaultProxy(target)
     proxy.#server.listen(0, '127.0.0.1')
     await once(proxy.#server, 'listening')
@@ -68,6 +72,11 @@ export class FaultProxy {
   disconnect (): void {
     this.#isDisconnected = true
     for (const socket of this.#sockets) socket.destroy()
+  }
+
+  /** Forwards nothing more of the open watches, and leaves their connections open. */
+  silenceWatches (): void {
+    for (const response of this.#watches) response.unpipe()
   }
 
   reconnect (): void {
@@ -96,6 +105,7 @@ export class FaultProxy {
       outgoing.end(JSON.stringify({ kind: 'Status', status: 'Failure', code: fault.status, message: `injected fault: ${fault.status}` }))
       return
     }
+    const renaming = fault !== null && typeof fault === 'object' && 'alias' in fault ? fault : null
     const forwarded = request({
       host: '127.0.0.1', port: target.port, agent, method: call.method, path: call.path, headers: incoming.headers,
     }, (response) => {
@@ -106,15 +116,24 @@ export class FaultProxy {
       const forwardResponse = (): void => {
         outgoing.writeHead(response.statusCode!, response.headers)
         outgoing.flushHeaders()
-        response.pipe(outgoing)
+        const body = renaming === null ? response : response.pipe(replacing(renaming.field, renaming.alias))
+        body.pipe(outgoing)
         response.on('error', () => outgoing.destroy())
+        if (call.isWatch) this.#watches.add(response.on('close', () => this.#watches.delete(response)))
       }
-      if (fault === null) forwardResponse()
-      else void fault.until.then(forwardResponse)
+      if (fault !== null && 'until' in fault) void fault.until.then(forwardResponse)
+      else forwardResponse()
     })
     forwarded.on('error', () => outgoing.destroy())
     outgoing.on('close', () => { if (fault !== 'response lost') forwarded.destroy() })
     outgoing.on('error', () => {})
-    incoming.pipe(forwarded)
+    const body = renaming === null ? incoming : incoming.pipe(replacing(renaming.alias, renaming.field))
+    body.pipe(forwarded)
   }
+}
+
+function replacing (text: string, replacement: string): Transform {
+  return new Transform({
+    transform: (chunk, _encoding, done) => done(null, Buffer.from(chunk.toString('latin1').replaceAll(text, replacement), 'latin1')),
+  })
 }

@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { createWriteStream, readFileSync, writeFileSync } from 'node:fs'
-import { request } from 'node:https'
+import { request, type Agent } from 'node:https'
 import { join } from 'node:path'
 import type { Test } from 'tap'
 import { makeCertificate, type Certificate } from './certificate.ts'
@@ -24,6 +24,8 @@ export class KubeApiserver {
   /** Token with all permissions. */
   readonly adminToken = randomBytes(16).toString('hex')
   readonly port: number
+  /** By default, each call has its own connection, because a restart breaks all connections. */
+  agent: Agent | false = false
   readonly #directory: string
   readonly #etcd: { url: string, child: ChildProcess }
   readonly #extra: readonly string[]
@@ -44,7 +46,7 @@ export class KubeApiserver {
   }
 
   /** Runs the API server until the test ends. */
-  static async open (t: Test, extra: readonly string[] = []): Promise<KubeApiserver> {
+  static async open (t: Pick<Test, 'teardown'>, extra: readonly string[] = []): Promise<KubeApiserver> {
     const path = tempDir(t)
     const etcd = await startEtcd(path)
     const server = new KubeApiserver(path, etcd, await freePort(), extra)
@@ -108,7 +110,7 @@ export async function call (
       host: '127.0.0.1',
       port: server.port,
       ca: server.certificate.cert,
-      agent: false,
+      agent: server.agent,
       method,
       path,
       headers: {

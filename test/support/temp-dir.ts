@@ -10,7 +10,7 @@ const memoryDir = existsSync('/dev/shm') ? '/dev/shm' : tmpdir()
 /**
  * Creates a temporary directory, and deletes it when the test ends. Teardown handlers that are added later run first.
  */
-export function tempDir (t: Test, where: 'disk' | 'memory' = 'disk'): string {
+export function tempDir (t: Pick<Test, 'teardown'>, where: 'disk' | 'memory' = 'disk'): string {
   const path = mkdtempSync(join(where === 'memory' ? memoryDir : tmpdir(), 'changewell-test-'))
   // Child processes of a killed program can still create files.
   t.teardown(() => removeDirectory(path))
