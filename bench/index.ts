@@ -26,6 +26,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   environments: async () => (await import('./suites/environments.ts')).environments,
   command: async () => (await import('./suites/command.ts')).command,
   apply: async () => (await import('./suites/apply.ts')).apply,
+  controller: async () => (await import('./suites/controller.ts')).controller,
   stalls: async () => (await import('./suites/stalls.ts')).stalls,
   proportion: async () => (await import('./suites/proportion.ts')).proportion,
   'new-replica': async () => (await import('./suites/new-replica.ts')).newReplica,
