@@ -58,7 +58,7 @@ for (const [change, values] of Object.entries({ changes: { ZONE: 'CET', NEW: '1'
 
 t.test('rejects values that no pod may get, and keeps the data', async (t) => {
   const cases: Array<[Scene['committed'], RegExp]> = [
-    [null, /^the collection does not exist/],
+    [null, /^the collection acme\/checkout\/env does not exist/],
     [{ LD_PRELOAD: '/tmp/x.so' }, /"LD_PRELOAD" could take over the program.*changewell\.io\/allow/],
     [{ ZONE: 'a\0b' }, /"ZONE" contains a null character/],
     [{ ZONE: '\ud800' }, /invalid Unicode/],
@@ -119,7 +119,7 @@ t.test('writes nothing while no node confirms the values', async (t) => {
   matches(t, scene.plan(), { actions: [], warnings: [] })
   t.equal(scene.report('workload'), undefined)
   scene.feedOf = () => ({ isCurrent: false, committed: undefined!, isRefused: true, problem: 'Access denied' })
-  matches(t, scene.plan(), { actions: [], warnings: [{ about: { kind: 'ConfigMap' }, message: 'Access denied' }, { about: { kind: 'Deployment' } }] })
+  matches(t, scene.plan(), { actions: [], warnings: [{ about: { kind: 'ConfigMap' }, message: 'the data stays as it is. Access denied' }, { about: { kind: 'Deployment' } }] })
 })
 
 t.test('takes the values of the newest replica, and confirms nothing for a slower one', async (t) => {

@@ -22,7 +22,7 @@ t.test('confirms a change when the rolling update has ended', async (t) => {
   t.equal(scene.report('workload').readiness.reason, '2 of 3 pods are updated')
   scene.find('Pod', 'web-3').status = statuses.ready
   scene.find('Pod', 'web-2').metadata.deletionTimestamp = ago(-30)
-  t.equal(scene.report('workload').confirms, undefined, 'a pod that ends still has the old values')
+  t.strictSame(scene.report('workload'), { readiness: { state: 'starting', reason: 'the old pods are ending' } })
   scene.find('Pod', 'web-2').metadata.deletionTimestamp = ago(1)
   t.strictSame(scene.report('workload'), { readiness: { state: 'ready' }, confirms: true }, 'a dead node holds nothing up')
 })

@@ -75,7 +75,7 @@ export class Subscription {
     }
     const isCurrent = state === 'current'
     const isOutage = !isCurrent && Date.now() - Number(confirmedAt) > outageMs
-    const outage = isOutage ? 'no node of Changewell confirms the values, so they stay' : undefined
+    const outage = isOutage ? 'No node of Changewell confirms the values.' : undefined
     return { ...this.#snapshot!, revision, isCurrent, problem: outage }
   }
 

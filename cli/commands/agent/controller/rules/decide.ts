@@ -35,7 +35,8 @@ export function decide (facts: Facts): Plan {
     const own = bindings.filter((binding) => binding.sources.includes(source))
     const feed = newestOf(own.flatMap(({ consumer }) => facts.feeds.get(consumer.id) ?? []))
     if (feed?.problem !== undefined) {
-      plan.warnings.push(warning(source.object, 'CannotRead', feed.problem))
+      const message = `the data stays as it is. ${feed.problem}`
+      plan.warnings.push(warning(source.object, 'CannotRead', message))
     }
     if (feed?.isCurrent !== true) continue
     const collection = collectionOf(source, feed.committed)

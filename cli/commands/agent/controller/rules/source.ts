@@ -42,6 +42,8 @@ export class Source {
   readonly writtenHash: string | undefined
   readonly #data: Data
   readonly #annotations: Record<string, string>
+  /** The tenant and the collection, as the annotation has them. */
+  readonly #origin: string
   /** The keys that the controller has written or shares. */
   readonly #ownKeys: Set<string>
   /**
@@ -54,7 +56,8 @@ export class Source {
     this.object = object
     this.label = labelOf(object)
     this.#annotations = object.metadata.annotations!
-    this.target = targetOf(this.#annotations[marks.collection]!.trim())
+    this.#origin = this.#annotations[marks.collection]!.trim()
+    this.target = targetOf(this.#origin)
     this.#data = new Map(Object.entries(object.data ?? {}))
     this.#ownKeys = new Set(this.#keysOf((manager) => manager === fieldManager))
     this.#firstHashes = parsePairs(this.#annotations[marks.firstHashes])
@@ -85,7 +88,9 @@ export class Source {
 
   /** Says why no pod may get these values. */
   faultOf (collection: Collection | undefined): string | undefined {
-    if (collection === undefined) return `the collection does not exist, so ${this.label} stays`
+    if (collection === undefined) {
+      return `the collection ${this.#origin} does not exist, so ${this.label} stays as it is`
+    }
     if (this.object.immutable === true) return `${this.label} is immutable. Use a mutable one.`
     const data = this.dataOf(collection)
     for (const key of data.keys()) {
@@ -167,10 +172,9 @@ export class Source {
         this.readers.map(({ uid }) => [uid, this.firstHashOf(uid) ?? previous]))
     }
     const patch = Object.fromEntries(changed.map((key) => [key, data.get(key) ?? null]))
-    const origin = this.#annotations[marks.collection]
     const message = changed.length === 0
-      ? `the data already has the values of ${origin}`
-      : `wrote the values of ${origin}, which has changed ${shortList(changed)}`
+      ? `the data already has the values of ${this.#origin}`
+      : `wrote the values of ${this.#origin}, which has changed ${shortList(changed)}`
     return {
       verb: 'patch',
       kind,

@@ -112,7 +112,8 @@ export class Workload {
     const obstacle = inState('blocked')[0]?.reason ?? this.#obstacle
     if (obstacle !== undefined) return blocked(obstacle)
     const wanted = this.#wantedPods
-    return starting(`${Math.min(started, wanted)} of ${wanted} pods are updated`)
+    if (started >= wanted) return starting('the old pods are ending')
+    return starting(`${started} of ${wanted} pods are updated`)
   }
 
   notice (reason: string, message: string): Notice {
