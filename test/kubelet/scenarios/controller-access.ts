@@ -43,7 +43,7 @@ for (const [what, remove] of Object.entries({
     const app = await shop.deploy(`deleted-${what}`, { source: 'keys' })
     const [configMap, before] = [await app.configMap(), livesOf(app.pods)]
     await store.changewell(...remove(app))
-    await t.resolves(untilWarning(app.name, new RegExp(app.tenant)), 'an event says why')
+    await t.resolves(untilWarning(app.name, /does not exist/), 'an event says why')
     t.comment(await shop.warnings(app.name))
     await shop.kubectl('scale', app.workload, '--replicas=2')
     await shop.settled(app.workload)
@@ -52,6 +52,19 @@ for (const [what, remove] of Object.entries({
     t.strictSame(livesOf(app.pods).filter((life) => before.includes(life)), before, 'the first pod stays')
   })
 }
+
+test('rejects a rollout that deletes the collection, or a key that the pods require', async (t) => {
+  const app = await shop.deploy('needed', { source: 'keys' })
+  const [configMap, before] = [await app.configMap(), livesOf(app.podsEver)]
+  const stages = ['--stages', '5%:3s']
+  const id = await store.changewell('collections', 'delete', app.collection, '--yes', ...stages)
+  matches(t, await command(store, ['rollouts', 'wait', id]), { status: exitCodes.takenBack, output: /does not exist/ })
+  await app.untilReported()
+  const removal = await command(store, ['rm', app.collection, 'GREETING', ...stages, '--wait', '2m'])
+  matches(t, removal, { status: exitCodes.takenBack, output: /cannot start without the key "GREETING"/ })
+  t.strictSame(await app.configMap(), configMap, 'the ConfigMap stays')
+  t.strictSame(livesOf(app.podsEver), before, 'the pod stays')
+})
 
 test('keeps a sealed value out of a ConfigMap, and says so', async (t) => {
   const app = await shop.deploy('no-secret')

@@ -14,7 +14,7 @@ const newImage = images.busybox.replace(/:.*/, ':2')
 await run('ctr', ['--namespace', 'k8s.io', 'images', 'tag', '--force', ...[images.busybox, newImage].map((name) => `docker.io/library/${name}`)])
 const store = await installStore()
 const shop = await Team.install(store, 'shop')
-tap.jobs = 10
+tap.jobs = 11
 
 interface Disturbance {
   deploy?: (name: string, options: AppOptions) => Promise<App>
@@ -86,6 +86,23 @@ test('restarts no pod for a helm upgrade after a delivered value', async (t) => 
   t.equal((await shop.get(app.workload)).metadata.generation, generation, 'the Deployment stays')
   t.strictSame((await app.configMap()).data, { GREETING: 'welcome', FAULT: 'none' })
   t.strictSame(livesOf(app.pods), before)
+})
+
+test('restores the keys that a client-side apply deletes, and restarts no pod', async (t) => {
+  const app = new App(shop, 'client-side')
+  const { data: [configMap], workload } = app.manifests()
+  const data = { GREETING: 'hello', FAULT: 'none' }
+  await app.createCollection()
+  await shop.apply({ ...configMap, data }, ...workload)
+  await app.untilReported()
+  const before = livesOf(app.podsEver)
+  await shop.apply(configMap!)
+  await until(async () => (await app.configMap()).data !== undefined, 'the keys to return')
+  await app.untilReported()
+  t.strictSame((await app.configMap()).data, data)
+  t.equal((await shop.get(app.workload)).metadata.generation, 1, 'the Deployment stays')
+  t.strictSame(livesOf(app.podsEver), before)
+  await assertArrives(t, app)
 })
 
 test('pauses while a quota refuses the extra pod, and continues without it', async (t) => {

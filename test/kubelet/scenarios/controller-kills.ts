@@ -1,6 +1,5 @@
 /* The controller gets SIGKILL at each step of a rollout. Each case has its own namespace and controller. */
 import tap, { test } from 'tap'
-import { waitFor } from '../../support/wait-for.ts'
 import {
   assertArrives, assertCaught, assertUndone, exitCodes, installStore, livesOf, signal, Team, type App, type AppOptions,
 } from '../support/controller.ts'
@@ -20,11 +19,6 @@ const killAfter = (app: App, moment: () => Promise<void>) => async (): Promise<v
 
 /** The rollout starts when the controller has been killed, and before it is back. */
 const killNow = (app: App): Promise<void> => signal(app.team.controller, 'SIGKILL')
-
-function untilUpdating (app: App): Promise<void> {
-  const { length } = app.podsEver
-  return waitFor(() => app.podsEver.length > length, 'the rolling update', 240)
-}
 
 test('delivers a good value: killed before the rollout', async (t) => {
   const app = await deploy('good-before')
@@ -66,7 +60,7 @@ test('catches a bad value: killed while the stage bakes', async (t) => {
 
 test('delivers a good value: killed during the rolling update', async (t) => {
   const app = await deploy('good-updating')
-  await assertArrives(t, app, { during: killAfter(app, () => untilUpdating(app)) })
+  await assertArrives(t, app, { during: killAfter(app, () => app.untilUpdating()) })
   t.equal(app.extraPodsEver.length, 1, 'one extra pod has started')
 })
 
@@ -74,7 +68,7 @@ test('undoes a bad value: killed during the rolling update', async (t) => {
   const app = await deploy('bad-updating', { annotations: { 'changewell.io/canary': 'false' } })
   const before = livesOf(app.pods)
   await assertUndone(t, app, 'crash', async () => {
-    const [result] = await Promise.all([app.rollOut('FAULT', 'crash'), killAfter(app, () => untilUpdating(app))()])
+    const [result] = await Promise.all([app.rollOut('FAULT', 'crash'), killAfter(app, () => app.untilUpdating())()])
     return result
   })
   t.strictSame(livesOf(app.pods), before, 'the pods stay')

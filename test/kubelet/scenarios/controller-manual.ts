@@ -62,7 +62,8 @@ test('keeps the keys and the pods when the manifest loses its data', async (t) =
 
 test('tries a write to the protected tenant, and delivers it', async (t) => {
   const { length } = checkout.extraPodsEver
-  const { failures } = await withRequests(checkout.url, async () => t.comment(await page.run('Try every change 1')))
+  const shorten = (block: string): string => block.replace('5%:30s', '5%:3s')
+  const { failures } = await withRequests(checkout.url, () => page.run('Try every change 1', shorten))
   t.strictSame(failures, [], 'no request fails')
   t.equal(checkout.extraPodsEver.length, length + 1)
   t.strictSame((await checkout.configMap()).data, { ...data, TIME_ZONE: 'Europe/Berlin' })

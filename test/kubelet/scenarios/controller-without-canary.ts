@@ -1,7 +1,7 @@
 /* Workloads that must not have an extra pod get the rolling update and the undo. */
 import tap, { test } from 'tap'
 import {
-  assertArrives, assertUndone, command, installStore, livesOf, shortTimeout, Team, type AppOptions, type Fault,
+  assertArrives, assertUndone, command, exitCodes, installStore, livesOf, shortTimeout, Team, type AppOptions, type Fault,
 } from '../support/controller.ts'
 
 const store = await installStore()
@@ -34,6 +34,6 @@ test('undoes a bad write without stages for --revert-on-failure', async (t) => {
   const app = await shop.deploy('plain-write', { replicas: 3 })
   const before = livesOf(app.pods)
   await assertUndone(t, app, 'crash', () => (
-    command(store, ['put', app.collection, 'FAULT', '--text', 'crash', '--wait', '3m', '--revert-on-failure'])))
+    command(store, ['put', app.collection, 'FAULT', '--text', 'crash', '--wait', '3m', '--revert-on-failure'])), exitCodes.failedWait)
   t.strictSame(livesOf(app.pods), before, 'the pods stay')
 })

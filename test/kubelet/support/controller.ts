@@ -12,7 +12,7 @@ import { isReady, Namespace, restartsOf, type Pod } from './namespace.ts'
 import { send } from './send.ts'
 
 export const controllerChart = join(project, 'deploy/helm/controller')
-export const exitCodes = { applied: 0, takenBack: 4 }
+export const exitCodes = { applied: 0, failedWait: 1, takenBack: 4 }
 /** The faults of `harness/busybox-service.sh`, and what Kubernetes says about them. */
 export const reasons = {
   crash: /exited with code 3.*cannot start with crash/,
@@ -229,6 +229,12 @@ export class App {
     return waitFor(() => this.extraPodsEver.length > 0, `the extra pod of ${this.name}`, patienceSeconds)
   }
 
+  /** Waits for the next new pod of the workload. */
+  untilUpdating (): Promise<void> {
+    const { length } = this.podsEver
+    return waitFor(() => this.podsEver.length > length, `the rolling update of ${this.name}`, patienceSeconds)
+  }
+
   untilBaking (): Promise<void> {
     return until(async () => (await this.rollout())?.stages[0].state === 'baking', `the stage of ${this.name} to bake`)
   }
@@ -321,7 +327,7 @@ export async function assertCaught (t: Test, app: App, fault: Fault, course: Cou
   const [result] = await Promise.all([app.rollOut('FAULT', fault, stageSeconds), during?.()])
   t.comment(result.output)
   matches(t, result, { status: exitCodes.takenBack, output: reasons[fault] }, 'the command fails with the reason of Kubernetes')
-  matches(t, await app.rollout(), { state: 'aborted', revision: undefined }, 'nothing is stored')
+  matches(t, await app.rollout(), { state: 'aborted', reason: reasons[fault], revision: undefined }, 'nothing is stored')
   await t.resolves(app.untilClean(), 'no extra pod or copy stays')
   matches(t, await app.configMap(), { data, metadata: { resourceVersion: metadata.resourceVersion } }, 'the ConfigMap is not written')
   t.equal(app.podsEver.length - countBefore, podsCreated, 'no pod is replaced')
@@ -330,11 +336,13 @@ export async function assertCaught (t: Test, app: App, fault: Fault, course: Cou
 }
 
 /** Writes a fault to a workload without a canary. The write must be undone, and the workload must recover by itself. */
-export async function assertUndone (t: Test, app: App, fault: Fault, write: () => Promise<Result>): Promise<void> {
+export async function assertUndone (
+  t: Test, app: App, fault: Fault, write: () => Promise<Result>, status = exitCodes.takenBack
+): Promise<void> {
   const { length } = app.pods
   const result = await write()
   t.comment(result.output)
-  matches(t, result, { status: exitCodes.takenBack, output: reasons[fault] }, 'the command fails with the reason of Kubernetes')
+  matches(t, result, { status, output: reasons[fault] }, 'the command fails with the reason of Kubernetes')
   t.match(result.output, /undone/)
   t.equal(await app.team.store.changewell('get', app.collection, 'FAULT'), '"none"', 'the collection has the earlier value')
   await t.resolves(until(() => app.pods.length === length && app.pods.every(isReady), `${app.workload} to recover`, 120))
