@@ -82,7 +82,8 @@ async function measure (
   const phase = (title: string, work: () => Promise<unknown>): Promise<string[]> => (
     rowOf(title, child, access, () => work().then(() => waitFor(hasSentEvents, 'the events', timeoutSeconds))))
   const idle = async (title: string): Promise<string[]> => {
-    await sleep(idleSeconds * 1000 / 4)
+    // The consumers report more often for 90 seconds after a change.
+    await sleep(quick ? 500 : 100_000)
     return phase(title, () => sleep(idleSeconds * 1000))
   }
 

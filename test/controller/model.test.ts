@@ -1,7 +1,7 @@
+import assert from 'node:assert/strict'
 import t from 'tap'
 import fc, { holds } from '../support/fast-check.ts'
 import { Scene, statuses, type Values } from './scene.ts'
-import assert from 'node:assert/strict'
 
 const values = (prefix: string) => fc.dictionary(fc.constantFrom('A', 'B', 'C'), fc.constantFrom(`${prefix}1`, `${prefix}2`), { noNullPrototype: true })
 
@@ -9,6 +9,8 @@ const step = fc.oneof(
   fc.record({ commit: values('stored') }),
   fc.record({ trial: fc.option(values('tried'), { nil: undefined }) }),
   fc.record({ replace: fc.nat(2), status: fc.constantFrom(...Object.values(statuses)) }),
+  // A container that restarts reads the ConfigMap again.
+  fc.record({ restart: fc.nat(2) }),
   // Only one action of a plan succeeds, as before a crash.
   fc.record({ perform: fc.nat(3) }),
   fc.record({ perform: fc.nat(3) }),
@@ -32,8 +34,8 @@ t.test('stores no tried value, confirms only what the pods have, and ends clean'
       if ('trial' in each) scene.tried = each.trial
       if ('isAway' in each) scene.feedOf = () => each.isAway ? null : {}
       const { actions } = scene.plan()
-      const isTemplateDue = actions.some(({ kind }) => kind === 'Deployment')
-      if ('replace' in each && !isTemplateDue) replace(each.replace, each.status)
+      if ('replace' in each) replace(each.replace, each.status)
+      if ('restart' in each) started[each.restart] = { ...scene.source.data }
       if ('perform' in each && actions.length > 0) scene.perform(actions[each.perform % actions.length]!)
 
       assert.doesNotMatch(JSON.stringify(scene.source.data), /tried/)

@@ -59,6 +59,8 @@ export class Scene {
   /** All actions that have succeeded. */
   readonly done: Action[] = []
   readonly #failures = new Map()
+  /** Those of the last plan. Only they have a feed. */
+  #consumers: Plan['consumers'] = []
   #serial = 0
 
   constructor (committed: Values | null) {
@@ -142,12 +144,17 @@ export class Scene {
     }
     const facts = { namespace: 'shop', now, objects, failures: this.#failures, feeds: new Map<string, Feed>() }
     const committed = collectionsOf(this.committed)
-    for (const consumer of decide(facts).consumers) {
-      const tried = consumer.role === 'spare' && this.tried !== undefined ? collectionsOf(this.tried) : committed
-      const own = this.feedOf(consumer)
-      if (own !== null) facts.feeds.set(consumer.id, { revision: 10, isCurrent: true, committed, tried, ...own })
+    const subscribe = (consumers: Plan['consumers']): Plan => {
+      for (const consumer of consumers) {
+        const tried = consumer.role === 'spare' && this.tried !== undefined ? collectionsOf(this.tried) : committed
+        const own = this.feedOf(consumer)
+        if (own !== null) facts.feeds.set(consumer.id, { revision: 10, isCurrent: true, committed, tried, ...own })
+      }
+      return decide(facts)
     }
-    return decide(facts)
+    const plan = subscribe(subscribe(this.#consumers).consumers)
+    this.#consumers = plan.consumers
+    return plan
   }
 
   /** Carries out plans until no new action is left, and returns the last plan. */

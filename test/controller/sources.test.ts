@@ -66,7 +66,7 @@ t.test('rejects values that no pod may get, and keeps the data', async (t) => {
   for (const [values, reason] of cases) {
     const scene = Scene.managed()
     scene.committed = values
-    t.match(scene.report('workload').rejection, reason)
+    matches(t, scene.report('workload').rejection, reason)
     matches(t, scene.plan().warnings, [{ about: { kind: 'ConfigMap' }, message: reason }])
     t.strictSame(scene.source.data, { ZONE: 'UTC' })
   }
@@ -146,7 +146,7 @@ t.test('fills a ConfigMap that no workload reads, and reports for it', async (t)
 t.test('gives a sealed value only to a Secret', async (t) => {
   const scene = new Scene({ ZONE: 'UTC', PASSWORD: { sealed: 'hunter2' } })
   scene.addSource()
-  matches(t, scene.settle().warnings, [{ reason: 'SealedKeys', message: /it lacks PASSWORD/ }])
+  matches(t, scene.settle().warnings, [{ reason: 'SealedKeys', message: /it lacks the sealed keys PASSWORD/ }])
   const secret = scene.addSource({}, 'kubectl-create', 'Secret')
   t.strictSame(scene.settle().warnings, [])
   t.strictSame(scene.source.data, { ZONE: 'UTC' })
@@ -161,4 +161,13 @@ t.test('gives a sealed value only to a Secret', async (t) => {
   scene.committed = { PASSWORD: { sealed: '', fault: 'no key fits' } }
   matches(t, scene.settle().warnings, [{ about: { kind: 'Secret' }, message: 'the key "PASSWORD" is sealed: no key fits' }])
   t.equal(other.data.PASSWORD, btoa('hunter2'))
+})
+
+t.test('rejects the sealing of a key that no Secret would get', async (t) => {
+  const scene = Scene.managed({ PASSWORD: 'hunter2' })
+  scene.committed = { PASSWORD: { sealed: 'hunter2' } }
+  t.match(scene.report('workload').rejection, /^configmap\/env would lose the sealed key "PASSWORD"/)
+  scene.addSource({}, 'kubectl-create', 'Secret')
+  t.equal(scene.report('workload').rejection, undefined)
+  t.strictSame(scene.source.data, {})
 })

@@ -4,6 +4,7 @@ import type { Feed } from '../../cli/commands/agent/controller/rules/types.ts'
 import { rejecting } from '../../cli/commands/agent/controller/rules/trial.ts'
 import { ready, starting, unready } from '../../cli/commands/agent/controller/rules/workload.ts'
 import { Subscription } from '../../cli/commands/agent/controller/subscription.ts'
+import { openReplica } from '../../clients/node/src/replica.ts'
 import { seal } from '../../model/sealed/cipher.ts'
 import { Fleet } from '../rollouts/fleet.ts'
 import { newRecipient } from '../sealed/keys.ts'
@@ -19,7 +20,8 @@ const confirming = { ...ready, confirms: true } as const
 
 function subscribe (t: Test, { tenant }: Fleet, role: 'workload' | 'spare', confirmed = 0): Subscription {
   const consumer = { id: randomUUID(), role, tenant: `${tenant}/web`, collections: ['env'], name: 'web', instance: role }
-  const subscription = new Subscription(consumer, confirmed, { connection: { url: node.url }, keys: [recipient.privateKey], onChange: () => {} })
+  const context = { connection: { url: node.url }, keys: [recipient.privateKey], onChange: () => {} }
+  const subscription = new Subscription(consumer, confirmed, context)
   t.teardown(() => subscription.leave())
   return subscription
 }
@@ -113,4 +115,14 @@ t.test('says goodbye also if it leaves before its replica is open', async (t) =>
   const fleet = await Fleet.create(t, node)
   await subscribe(t, fleet, 'workload').leave()
   t.strictSame((await node.get(`/tenants/${fleet.tenant}/consumers?descendants=true`)).body.consumers, [])
+})
+
+t.test('keeps no other collection of the tenant', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const other = { tenant: `${fleet.tenant}/web`, collection: 'other' }
+  await fleet.write([{ type: 'collection-create', ...other }, { ...other, key: 'first', data: 1 }])
+  const replica = await openReplica({ url: node.url, tenant: other.tenant, inherit: true, onlyCollections: ['env'] })
+  t.teardown(() => replica.close())
+  await replica.reached((await fleet.write([{ ...other, key: 'second', data: 2 }, fleet.put('MODE', 'new')])).revision)
+  t.strictSame([[...replica.view().collections.keys()], replica.collection('env').get('MODE')], [['env'], 'new'])
 })

@@ -15,6 +15,10 @@ function reportWith (status: object, scene = trying()): any {
   return scene.report('spare')
 }
 
+function configError (message: string): object {
+  return statusOf({ state: { waiting: { reason: 'CreateContainerConfigError', message } } })
+}
+
 function warnOf (scene: Scene, message: string, seconds = 1): void {
   scene.add({ kind: 'Event', metadata: {}, involvedObject: { uid: scene.extraPod.metadata.uid }, message, lastTimestamp: ago(seconds) })
 }
@@ -86,7 +90,9 @@ t.test('rejects a trial with the reason that Kubernetes gives', async (t) => {
   const killed = { restartCount: 2, ...running(1), lastState: { terminated: { exitCode: 137, reason: 'OOMKilled' } } }
   t.equal(reportWith(statuses.crashing).rejection, 'the container app has exited with code 1 (Error): unknown zone')
   t.equal(reportWith(statusOf(killed, true, 1)).rejection, 'the container app has exited with code 137 (OOMKilled)')
-  const init = { ...statusOf({ state: { waiting: { reason: 'PodInitializing' } } }), initContainerStatuses: statuses.crashing.containerStatuses }
+  t.equal(reportWith(configError('invalid subPath')).rejection, 'CreateContainerConfigError: invalid subPath')
+  const initializing = statusOf({ state: { waiting: { reason: 'PodInitializing' } } })
+  const init = { ...initializing, initContainerStatuses: statuses.crashing.containerStatuses }
   t.match(reportWith(init).rejection, /exited with code 1/)
 
   const scene = trying()
@@ -131,6 +137,7 @@ t.test('waits without blame for a pod that cannot run', async (t) => {
     [statuses.pending, 'Unschedulable: no memory'],
     [{ phase: 'Failed', reason: 'Evicted', message: 'low on memory' }, 'Evicted: low on memory'],
     [statusOf({ state: { waiting: { reason: 'ImagePullBackOff', message: 'app:2' } } }), 'ImagePullBackOff: app:2'],
+    [configError('secret "db" not found'), 'CreateContainerConfigError: secret "db" not found'],
     [lostNode, 'the node of the pod does not respond'],
   ]
   for (const [status, reason] of cases) t.strictSame(reportWith(status), { readiness: { state: 'starting', reason, blocked: true } })
@@ -155,7 +162,8 @@ t.test('replaces an evicted pod, but not in a tight loop', async (t) => {
 t.test('blames the values only while the other pods are well', async (t) => {
   const scene = trying()
   for (const name of ['web-0', 'web-1']) scene.find('Pod', name).status = statuses.blip
-  matches(t, reportWith(statuses.crashing, scene), { readiness: { reason: /but the other pods are not ready either$/, blocked: true }, rejection: undefined })
+  const readiness = { reason: /but the other pods are not ready either$/, blocked: true }
+  matches(t, reportWith(statuses.crashing, scene), { readiness, rejection: undefined })
   t.equal(reportWith(statuses.ready, scene).confirms, true, 'so a fix can pass')
   scene.find('Pod', 'web-1').status = statuses.ready
   scene.web.status.updatedReplicas = 1
@@ -204,6 +212,26 @@ t.test('does not judge a new trial by the pod of the last one', async (t) => {
   const scene = trying()
   Object.assign(scene.extraPod, { status: statuses.crashing }).metadata.deletionTimestamp = ago(-30)
   t.strictSame(scene.report('spare'), { readiness: { state: 'starting', reason: 'the previous extra pod is ending' } })
+})
+
+t.test('removes an extra pod that a dead node does not end, and forces this only once', async (t) => {
+  const scene = trying()
+  const { metadata } = scene.extraPod
+  Object.assign(metadata, { deletionTimestamp: ago(5), deletionGracePeriodSeconds: 30 })
+  t.strictSame(scene.plan().actions, [])
+  metadata.deletionTimestamp = ago(31)
+  matches(t, scene.plan().actions, [{ verb: 'delete', name: metadata.name, body: { gracePeriodSeconds: 0 } }])
+  metadata.deletionGracePeriodSeconds = 0
+  t.strictSame(scene.plan().actions, [])
+})
+
+t.test('deletes an extra pod that has lost its owner, but not the copy of a person', async (t) => {
+  const scene = trying()
+  const debugged = scene.add({ ...scene.extraPod, metadata: { ...scene.extraPod.metadata, name: 'debug' } })
+  for (const { metadata } of scene.trialObjects) delete metadata.ownerReferences
+  scene.remove(scene.web)
+  scene.settle()
+  t.strictSame(scene.trialObjects, [debugged])
 })
 
 t.test('keeps the extra pod while a new controller opens its replicas, or Changewell is away', async (t) => {

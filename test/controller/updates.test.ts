@@ -61,26 +61,61 @@ t.test('keeps reporting the readiness, and tolerates a quarter of the pods', asy
   t.equal(scene.report('workload').readiness.state, 'unready')
 })
 
-t.test('returns to the earlier template after an undo, so the untouched pods stay', async (t) => {
+t.test('replaces all pods after an undo, because any of them can have restarted in between', async (t) => {
   const scene = changed()
-  const second = hashesOf(scene.web)
-  t.match(second, /^configmap\/env=\w{16}$/)
-  scene.committed = { ZONE: 'UTC' }
-  t.equal(scene.report('workload').confirms, true)
-  t.equal(hashesOf(scene.web), undefined)
-  for (const ZONE of ['CET', 'EST', 'CET']) {
+  const hashes = new Set([undefined, hashesOf(scene.web)])
+  t.match(hashesOf(scene.web), /^configmap\/env=\w{16}\.\w{8}$/)
+  for (const ZONE of ['UTC', 'CET']) {
     scene.committed = { ZONE }
-    scene.settle()
+    t.equal(scene.report('workload').confirms, undefined)
+    hashes.add(hashesOf(scene.web))
   }
-  t.equal(hashesOf(scene.web), second)
+  t.equal(hashes.size, 4)
+})
+
+t.test('offers no spare for a Deployment whose new pods fail anyway, unless a trial runs', async (t) => {
+  const scene = Scene.managed()
+  const roles = () => scene.plan().consumers.map(({ role }) => role)
+  scene.find('Pod', 'web-0').status = statuses.crashing
+  t.strictSame(roles(), ['spare', 'workload'], 'one of three')
+
+  scene.replacePod(scene.web, 3, statuses.ready)
+  Object.assign(scene.web.status, { replicas: 4, updatedReplicas: 1 })
+  t.strictSame(roles(), ['workload'], 'a broken image')
+  t.equal(scene.report('workload').readiness.state, 'unready', 'so that no later write is blamed')
+
+  scene.find('Pod', 'web-0').status = statuses.pending
+  t.strictSame(roles(), ['spare', 'workload'], 'a pod that waits for room')
+  scene.tried = { ZONE: 'CET' }
+  scene.settle()
+  scene.web.status.conditions = [{ reason: 'ProgressDeadlineExceeded', message: 'timed out' }]
+  t.strictSame(roles(), ['spare', 'workload'], 'during a trial')
+  scene.tried = undefined
+  t.strictSame(roles(), ['workload'], 'an update that has timed out')
+  scene.web.status.conditions = []
+  scene.committed = { JAVA_OPTS: '-Xmx1g' }
+  t.strictSame(roles(), ['workload'], 'stored values that cannot be written')
 })
 
 t.test('finishes a change after a crash between the ConfigMap and the template', async (t) => {
   const scene = Scene.managed()
   scene.committed = { ZONE: 'CET' }
   scene.perform(scene.plan().actions[0]!)
-  scene.feedOf = () => null
   matches(t, scene.plan().actions, [{ verb: 'patch', kind: 'Deployment' }])
+})
+
+t.test('restarts no pod with half of a write', async (t) => {
+  const scene = Scene.managed({ USER: 'old' })
+  scene.addSource({ USER: btoa('old') }, 'kubectl-create', 'Secret')
+  scene.web.spec.template.spec.containers[0].envFrom.push({ secretRef: { name: 'env' } })
+  scene.settle()
+  scene.committed = { USER: 'new', PASSWORD: { sealed: '', fault: 'no key fits' } }
+  t.match(scene.report('workload').rejection, /no key fits/)
+  t.equal(hashesOf(scene.web), undefined)
+  scene.committed = { USER: 'new', PASSWORD: { sealed: 'hunter2' } }
+  scene.settle()
+  t.match(hashesOf(scene.web), /^configmap\/env=\S+,secret\/env=\S+$/)
+  t.equal(scene.done.filter(({ kind }) => kind === 'Deployment').length, 1)
 })
 
 t.test('does not restart a Deployment that came after the change, or whose ConfigMap is new or released', async (t) => {
@@ -88,12 +123,13 @@ t.test('does not restart a Deployment that came after the change, or whose Confi
   const hashes = hashesOf(scene.web)
   const api = scene.addWorkload('api')
   scene.settle()
+  t.equal(hashesOf(api), undefined)
   scene.remove(scene.source)
-  scene.addSource({ ZONE: 'CET' })
+  scene.addSource()
   scene.settle()
   scene.remove(scene.source)
   t.strictSame(scene.settle().consumers, [])
-  t.strictSame([hashesOf(scene.web), hashesOf(api)], [hashes, undefined])
+  t.equal(hashesOf(scene.web), hashes)
 })
 
 t.test('restores the hash after kubectl rollout undo', async (t) => {
@@ -119,7 +155,9 @@ t.test('updates the template of a workload that is paused or empty, and waits fo
 })
 
 t.test('gives no spare to a workload that must not have one more pod, and says why', async (t) => {
-  const withClaim = (claimName: string) => ({ template: { metadata: {}, spec: { ...envFrom, volumes: [{ persistentVolumeClaim: { claimName } }] } } })
+  const withClaim = (claimName: string) => ({
+    template: { metadata: {}, spec: { ...envFrom, volumes: [{ persistentVolumeClaim: { claimName } }] } },
+  })
   const cases: Array<[string | null, object, string?]> = [
     ['it is a StatefulSet', {}, 'StatefulSet'],
     ['it is a DaemonSet', { replicas: undefined }, 'DaemonSet'],
@@ -142,6 +180,10 @@ t.test('gives no spare to a workload that must not have one more pod, and says w
   const scene = Scene.managed()
   scene.web.metadata.annotations = { 'changewell.io/canary': 'false' }
   matches(t, scene.plan().consumers, [{ role: 'workload', name: 'web', instance: 'shop/deployment/web', collections: ['env'] }])
+  scene.web.metadata.annotations = { 'changewell.io/canary': 'no' }
+  matches(t, scene.plan(), { consumers: [{ role: 'workload' }], warnings: [{ reason: 'InvalidAnnotation' }] })
+  scene.web.metadata.annotations = { 'changewell.io/canary': 'True' }
+  matches(t, scene.plan(), { consumers: [{ role: 'spare' }, { role: 'workload' }], warnings: [] })
 })
 
 t.test('deletes the failed pod of a StatefulSet only after its values are replaced', async (t) => {

@@ -66,11 +66,18 @@ export interface Report {
   job?: true | undefined
   workload?: true | undefined
   spare?: true | undefined
+  intervalSeconds?: number | undefined
 }
 
 const nameLengthMax = 128
 const collectionsMax = 32
 const reasonLengthMax = 1000
+
+/**
+ * A controller has hundreds of consumers. They report each change at once, so periodic reports matter only at the end
+ * of a stage or a watch. The watch of a last write is shorter than `afterMs`.
+ */
+const quiet = { afterMs: 90_000, intervalSeconds: 30 }
 
 /** Two containers can have the same host name and the same process id. */
 export function newInstance (): string {
@@ -95,6 +102,8 @@ export class Consumer {
   #confirmed = 0
   #rejected: Report['rejected']
   #readiness: Readiness | undefined
+  /** The time of the last step or new state. */
+  #activeAt = 0
 
   /** @throws TypeError if an option is invalid */
   constructor (options: ConsumerOptions, inherit: boolean, owner: Owner) {
@@ -159,6 +168,7 @@ export class Consumer {
     }
     if (revision < this.#step || !this.#isManual) this.#rejected = undefined
     this.#step = revision
+    this.#activeAt = performance.now()
   }
 
   /**
@@ -203,6 +213,7 @@ export class Consumer {
   /** Returns true if the state is new. */
   setReadiness ({ state, reason, blocked }: Readiness): boolean {
     const isNew = state !== this.#readiness?.state || blocked !== this.#readiness?.blocked
+    if (isNew) this.#activeAt = performance.now()
     const hasReason = state !== 'ready' && reason !== undefined
     this.#readiness = hasReason ? { state, reason: reasonText(reason), ...blocked && { blocked } } : { state }
     return isNew
@@ -219,12 +230,17 @@ export class Consumer {
     // A report has room for one rejection, so it names the newer one.
     const isTrialNewer = rejectedTrial !== null && rejectedTrial.revision > (rejected?.revision ?? -1)
     const newest = isTrialNewer ? rejectedTrial : rejected
+    const trial = this.trials.idAt(revision)
+    const { workload, spare } = this.#identity
+    const isIdle = trial === undefined && this.#readiness?.state === 'ready'
+    const isQuiet = (workload ?? spare) && isIdle && performance.now() - this.#activeAt > quiet.afterMs
     return {
       ...this.#identity,
       revision,
-      trial: this.trials.idAt(revision),
+      trial,
       rejected: newest && reportable(newest),
       readiness: this.#readiness,
+      ...isQuiet && { intervalSeconds: quiet.intervalSeconds },
     }
   }
 

@@ -29,10 +29,13 @@ const dataMember = Buffer.from(',"data":')
  * Yields the changes of a stream whenever they are complete.
  *
  * @param tenant the tenant, if the stream contains a complete copy
+ * @param collections the only ones whose changes it keeps. Default: all.
  * @throws ChangewellError when the stream ends
  * @throws SyntaxError if a line is damaged
  */
-export async function * readFeed (response: IncomingMessage, tenant: Tenant | null): AsyncGenerator<Progress, never> {
+export async function * readFeed (
+  response: IncomingMessage, tenant: Tenant | null, collections?: readonly string[]
+): AsyncGenerator<Progress, never> {
   let update = new Update(tenant)
   let trial: Trial | null = null
   let trialLinesLeft = 0
@@ -49,8 +52,9 @@ export async function * readFeed (response: IncomingMessage, tenant: Tenant | nu
       } else if (head.trial !== undefined) {
         trial = head.trial.id === null ? null : new Trial(head.trial.id)
         trialLinesLeft = head.trial.changes
-      } else if (head.progress === undefined) update.add(head, text)
-      else if (head.progress.atEnd || update.isEmpty) {
+      } else if (head.progress === undefined) {
+        if (collections?.includes(head.collection!) !== false) update.add(head, text)
+      } else if (head.progress.atEnd || update.isEmpty) {
         const { lastRevision: revision, atEnd, move, members } = head.progress
         yield { update, revision, atEnd, trial, move, members }
         update = new Update()

@@ -25,6 +25,8 @@ export interface FollowerOptions {
   rings: RingChoice | null
   copyName: string
   inherit: boolean
+  /** The only collections of the copy. Undefined stands for all. */
+  collections: readonly string[] | undefined
   /** If true, the first copy must come from a node that has a leader. */
   needsLeader: boolean
   signal: AbortSignal
@@ -224,7 +226,7 @@ export class Follower {
     const { http, onLearntNode } = this.#options
     let intervalMs = returnMs.min
     let returnAt = this.#node.clusterId === null ? Infinity : performance.now() + intervalMs
-    for await (const progress of readFeed(stream, null)) {
+    for await (const progress of readFeed(stream, null, this.#options.collections)) {
       await this.#report(progress)
       const { members, revision, atEnd } = progress
       if (members !== undefined) http.nodes.learn(this.#node, clusterId, members)
@@ -267,7 +269,7 @@ export class Follower {
     const path = `/tenants/${tenant.id}/changes?since=${since}`
     const feed = await this.#open(node, path, tenant.clusterId, { headers: { prefer: 'until-end' } })
     const clusterId = clusterOf(feed)
-    const steps = readFeed(feed, since === 0 ? { ...tenant, clusterId } : null)
+    const steps = readFeed(feed, since === 0 ? { ...tenant, clusterId } : null, this.#options.collections)
     for await (const progress of steps) {
       const { revision, atEnd } = progress
       if (!atEnd) continue

@@ -78,6 +78,12 @@ export interface ReplicaOptions extends ConnectionOptions {
    * @internal
    */
   needsLeader?: boolean | undefined
+  /**
+   * Drops all other collections, for a replica with `needsLeader` and without a folder.
+   *
+   * @internal
+   */
+  onlyCollections?: readonly string[] | undefined
   /** Limits the time to wait for the first copy, and for `current`. It has no effect after the replica is open. */
   signal?: AbortSignal | undefined
 }
@@ -167,6 +173,7 @@ export class Replica extends EventEmitter<Events> {
       rings,
       copyName,
       inherit,
+      collections: options.onlyCollections,
       needsLeader: options.needsLeader === true,
       signal: this.#closing.signal,
       onConnect: () => this.#validation?.forget(),

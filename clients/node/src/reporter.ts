@@ -2,6 +2,7 @@ import type { Report } from './consumer.ts'
 import { ChangewellError } from './error.ts'
 import { bodyOf, type Http } from './http.ts'
 import { onNaturalEnd } from './natural-end.ts'
+import { warn } from './warn.ts'
 
 /** Only `run` and `sync` know why their program ends. See docs/internals/readiness.md. */
 export interface Ending {
@@ -160,6 +161,7 @@ export class Reporter {
       // Nodes up to 0.4.0 refuse these fields. The next report can reach a newer node.
       const { readiness, job, endedBy, workload, spare, ...older } = report
       const hasNewFields = (readiness ?? job ?? endedBy) !== undefined
+      if (status === 400 && workload) warn('A node has refused the report of a workload. Until all nodes run 0.5.0, failing pods cause no undo.')
       if (status === 400 && hasNewFields) return await this.#send(tenantId, older, signal)
       this.#isSupported = code !== 'ROUTE_NOT_FOUND' && status !== 405
       const backoffMs = Math.min(this.#intervalMs, retryMsMax, firstRetryMs * 2 ** this.#failures++)

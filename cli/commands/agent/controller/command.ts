@@ -1,12 +1,15 @@
+import { createServer } from 'node:net'
 import { exit, stderr } from 'node:process'
 import { InvalidArgumentError, type Command } from 'commander'
 import { newInstance } from '../../../../clients/node/src/consumer.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
 import { clientOptionsOf } from '../../../api/client-options.ts'
 import { withoutSecrets } from '../../../failures/without-secrets.ts'
+import { integerOption } from '../../../options/arguments.ts'
 import { addNodeOptions } from '../../../options/node-options.ts'
 import { readPrivateKey } from '../../../sealing/key-files.ts'
 import { unsealOption, type UnsealOptions } from '../../../sealing/opener.ts'
+import { printWarning } from '../../../terminal/print-warning.ts'
 import { Api } from './kubernetes/api.ts'
 import { Lease } from './kubernetes/lease.ts'
 import { findServer } from './kubernetes/server.ts'
@@ -17,6 +20,7 @@ interface Options extends UnsealOptions {
   namespace?: string
   secrets?: true
   instance?: string
+  readyPort?: number
 }
 
 const help = {
@@ -27,6 +31,8 @@ const help = {
   secrets: 'Also write the Secrets that have the annotation',
   unseal: 'With --secrets, open sealed values with the private key in this file.',
   instance: 'Unique name of this controller in the Lease (default: host name and process id)',
+  readyPort: 'Open this port for a TCP probe once rollouts find all workloads, or once another ' +
+    'controller is found to be active',
 }
 
 export default function controller (command: Command): void {
@@ -36,6 +42,7 @@ export default function controller (command: Command): void {
     .option('--secrets', help.secrets)
     .addOption(unsealOption(help.unseal))
     .option('--instance <name>', help.instance)
+    .addOption(integerOption('--ready-port <port>', 1, 65_535, help.readyPort))
     .action(run)
     .addHelpText('after', `
 Examples:
@@ -54,23 +61,42 @@ async function run (options: Options, command: Command): Promise<void> {
   const keys = await Promise.all(unseal.map(readPrivateKey))
   const connection = await clientOptionsOf(url)
   const api = new Api(await findServer(), namespace)
-  // Each replica would repeat what the events say.
-  process.removeAllListeners('warning')
+  // Many replicas have the same warnings.
+  const warnings = new Set<string>()
+  process.removeAllListeners('warning').on('warning', ({ message }) => {
+    if (!warnings.has(message)) printWarning(message)
+    warnings.add(message)
+  })
 
   const lease = new Lease(api, instance)
   const stopping = new AbortController()
   const stop = (): void => lease.isHeld ? stopping.abort() : exit(0)
   process.on('SIGTERM', stop).on('SIGINT', stop)
-  await lease.acquire()
+  const onReady = openerOf(options.readyPort)
+  await lease.acquire(onReady)
   stderr.write(`changewell: managing the namespace ${api.namespace}\n`)
-  const loop = new Loop({ api, lease, connection, keys, hasSecrets: secrets })
+  const loop = new Loop({ api, lease, connection, keys, hasSecrets: secrets, onReady })
   // The replicas say no goodbye, so rollouts wait for the next controller.
   try {
     await Promise.race([loop.run(), lease.keep(stopping.signal)])
   } catch (error) {
     if (!(error instanceof ExplainedError)) throw error
-    stderr.write(`changewell: ${withoutSecrets(error.message)}\n`)
-    exit(1)
+    fail(error.message)
   }
   exit(0)
+}
+
+/** Returns a function that opens the port at its first call. */
+function openerOf (port: number | undefined): () => void {
+  const server = createServer((socket) => socket.destroy())
+    .on('error', ({ message }) => fail(`cannot open --ready-port: ${message}`))
+  return () => {
+    if (port !== undefined && !server.listening) server.listen(port)
+  }
+}
+
+/** The watches and the replicas would keep the process running. */
+function fail (message: string): never {
+  stderr.write(`changewell: ${withoutSecrets(message)}\n`)
+  exit(1)
 }

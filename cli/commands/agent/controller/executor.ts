@@ -4,19 +4,19 @@ import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { printWarning } from '../../../terminal/print-warning.ts'
 import { KubernetesError, type Api } from './kubernetes/api.ts'
 import {
-  fieldManager, idOf, labelOf, type Action, type Notice, type Plan,
+  fieldManager, idOf, isRefusal, labelOf, type Action, type Failure, type Notice, type Plan,
 } from './rules/types.ts'
 
 const parallelMax = 8
 /** After a success, the watch needs a moment to bring the new object. */
-const repeatMs = { afterSuccess: 1000, afterFailure: 5000 }
+const repeatMs = { afterSuccess: 1000, afterFailure: 5000, afterRefusal: 60_000 }
 /** Kubernetes deletes an event after an hour. */
 const warningMs = 50 * 60_000
 const messageLengthMax = 1000
 
 export class Executor {
   /** See `Facts`. */
-  readonly failures = new Map<string, { status: number, message: string }>()
+  readonly failures = new Map<string, Failure>()
   readonly #api: Api
   readonly #onChange: () => void
   /** The kinds and names of the objects with an open request. */
@@ -70,8 +70,7 @@ export class Executor {
       if (isNews) printWarning(`cannot ${verb} ${object}: ${message}`)
       this.failures.set(id, { status, message })
     } finally {
-      const pauseMs = this.failures.has(id) ? repeatMs.afterFailure : repeatMs.afterSuccess
-      this.#sent.set(id, performance.now() + pauseMs)
+      this.#sent.set(id, performance.now() + pauseMsAfter(this.failures.get(id)))
       this.#busy.delete(object)
       this.#onChange()
     }
@@ -102,4 +101,9 @@ export class Executor {
       .then(() => this.#api.call<void>({ verb: 'create', kind: 'Event', body }))
       .catch((error: Error) => printWarning(`cannot create an event: ${error.message}`))
   }
+}
+
+function pauseMsAfter (failure: Failure | undefined): number {
+  if (failure === undefined) return repeatMs.afterSuccess
+  return isRefusal(failure) ? repeatMs.afterRefusal : repeatMs.afterFailure
 }

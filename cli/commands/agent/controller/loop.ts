@@ -15,6 +15,8 @@ export interface LoopOptions extends Omit<SubscriptionContext, 'onChange'> {
   /** It must be held. */
   lease: Lease
   hasSecrets: boolean
+  /** Called whenever the cluster has accepted or refused each consumer. */
+  onReady: () => void
 }
 
 /** The changes of this time share one pass. */
@@ -74,6 +76,7 @@ export class Loop {
     this.#executor.execute(plan)
     this.#updateSubscriptions(plan.consumers)
     lease.note = formatNote([...this.#subscriptions.values()])
+    if (plan.consumers.every(({ id }) => isAnswered(feeds.get(id)))) this.#options.onReady()
     return isUnderWay(plan)
   }
 
@@ -123,6 +126,10 @@ function parseNote (note: string): Array<Consumer & { confirmed: number }> {
     const [id, role, tenant, collections, name, instance, confirmed] = JSON.parse(row)
     return { id, role, tenant, collections, name, instance, confirmed }
   })
+}
+
+function isAnswered (feed: Feed | undefined): boolean {
+  return feed?.isCurrent === true || feed?.isRefused === true
 }
 
 function isUnderWay ({ actions, consumers }: Plan): boolean {

@@ -120,6 +120,7 @@ export class Subscription {
           inherit: true,
           // A node without a leader can have older values than the ConfigMap.
           needsLeader: true,
+          onlyCollections: collections,
           logProblems: false,
           signal: AbortSignal.timeout(requestMs),
           consumer: {
@@ -150,8 +151,7 @@ export class Subscription {
     this.#stepRevision = replica.status.revision
     // After a restore, a later revision belongs to another history.
     if (this.confirmed <= this.#stepRevision) replica.confirm(this.confirmed)
-    replica.on('change', ({ revision, changes }) => {
-      if (!changes.some(({ collection }) => this.consumer.collections.includes(collection))) return
+    replica.on('change', ({ revision }) => {
       this.#stepRevision = revision
       outdate()
     })

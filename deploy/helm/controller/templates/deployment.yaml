@@ -55,6 +55,7 @@ spec:
             - controller
             - --namespace={{ .Release.Namespace }}
             - --instance=$(POD_NAME)
+            - --ready-port=8080
             {{- if $keySecret }}
             - --secrets
             - --unseal=/credentials/private.key
@@ -80,6 +81,10 @@ spec:
             - name: CHANGEWELL_CALL_KEY
               value: /credentials/tls.key
             {{- end }}
+          # helm --wait ends when rollouts find the annotated workloads.
+          readinessProbe:
+            tcpSocket: { port: 8080 }
+            periodSeconds: 2
           {{- with .Values.resources }}
           resources:
             {{- toYaml . | nindent 12 }}

@@ -22,6 +22,7 @@ export class Lease {
   readonly #identity: string
   #heldUntil = 0
   #isReleased = false
+  #isTaken = false
   /** The time at which this process first saw a version. The clocks of others do not count. */
   #seen = { version: '', at: 0 }
   /** Saves the holder a read before each renewal. */
@@ -37,8 +38,12 @@ export class Lease {
     return !this.#isReleased && performance.now() < this.#heldUntil
   }
 
-  async acquire (): Promise<void> {
-    for (await this.#renew(); !this.isHeld; await this.#renew()) await sleep(roundMs)
+  /** @param onStandby called while another controller holds the Lease */
+  async acquire (onStandby: () => void): Promise<void> {
+    for (await this.#renew(); !this.isHeld; await this.#renew()) {
+      if (this.#isTaken) onStandby()
+      await sleep(roundMs)
+    }
   }
 
   /**
@@ -83,7 +88,8 @@ export class Lease {
     if (version !== this.#seen.version) this.#seen = { version, at: performance.now() }
     const holder = found.spec?.holderIdentity ?? ''
     const hasExpired = performance.now() > this.#seen.at + durationSeconds * 1000
-    if (holder !== '' && holder !== this.#identity && !hasExpired) {
+    this.#isTaken = holder !== '' && holder !== this.#identity && !hasExpired
+    if (this.#isTaken) {
       // A person can edit or delete the Lease before its time is up.
       this.#heldUntil = 0
       throw new Error(`${holder} holds it`)

@@ -4,13 +4,13 @@
  */
 import { shortList } from '../../../../../lib/amounts.ts'
 import { groupBy } from '../../../../../lib/group-by.ts'
-import { isTerminating } from './health.ts'
+import { ageOf } from './health.ts'
 import { referencesIn } from './references.ts'
-import { Source, type Progress } from './source.ts'
+import { secretAdvice, Source, type Delivery } from './source.ts'
 import { rejecting, stepOf } from './trial.ts'
 import {
-  deletionOf, digestOf, labelOf, marks, warning, type Collection, type Consumer, type Facts,
-  type Feed, type Plan, type Pod, type Report, type Stored,
+  deletionOf, digestOf, labelOf, marks, warning, type Action, type Collection, type Consumer,
+  type Facts, type Feed, type Plan, type Pod, type Report, type Stored,
 } from './types.ts'
 import { blocked, ready, starting, Workload } from './workload.ts'
 
@@ -21,8 +21,8 @@ interface Binding {
   consumer: Consumer
 }
 
-/** The newest values of a source, and the way to them. */
-type Delivery = Progress & { collection: Collection | undefined }
+/** A kubelet that works has removed a pod this long after its grace period. */
+const stuckMs = 30_000
 
 export function decide (facts: Facts): Plan {
   const plan: Plan = { consumers: [], actions: [], warnings: [] }
@@ -30,20 +30,10 @@ export function decide (facts: Facts): Plan {
   const workloads = workloadsOf(sources, facts)
   const bindings = bindingsOf(workloads, sources, facts)
 
-  const deliveries = new Map<Source, Delivery>()
   for (const source of sources) {
     const own = bindings.filter((binding) => binding.sources.includes(source))
     const feed = newestOf(own.flatMap(({ consumer }) => facts.feeds.get(consumer.id) ?? []))
-    if (feed?.problem !== undefined) {
-      const message = `the data stays as it is. ${feed.problem}`
-      plan.warnings.push(warning(source.object, 'CannotRead', message))
-    }
-    if (feed?.isCurrent !== true) continue
-    const collection = collectionOf(source, feed.committed)
-    const delivery = { ...source.progressTo(collection, facts), collection }
-    deliveries.set(source, delivery)
-    if (delivery.action !== undefined) plan.actions.push(delivery.action)
-    warnOf(source, delivery, sources, plan)
+    if (feed !== undefined) planSource(source, feed, facts, plan)
   }
   for (const { update, repair, warnings } of workloads) {
     const action = update ?? repair
@@ -54,7 +44,7 @@ export function decide (facts: Facts): Plan {
   const needed = new Set<string>()
   for (const binding of bindings) {
     for (const name of planSpare(binding, facts, plan)) needed.add(name)
-    const report = reportOf(binding, deliveries, facts)
+    const report = reportOf(binding, facts)
     plan.consumers.push({ ...binding.consumer, report })
     if (report?.readiness.state !== 'unready') continue
     plan.warnings.push(warning(binding.workload!.object, 'Unready', report.readiness.reason!))
@@ -70,6 +60,10 @@ function sourcesOf ({ objects }: Facts, plan: Plan): Source[] {
   for (const { object } of sources.filter(({ target }) => target === undefined)) {
     const message = `${marks.collection} needs a tenant and a collection, such as acme/web/env`
     plan.warnings.push(warning(object, 'InvalidAnnotation', message))
+  }
+  for (const same of groupBy(sources, ({ target }) => JSON.stringify(target)).values()) {
+    const hasSecret = same.some(({ object }) => object.kind === 'Secret')
+    for (const source of same) source.hasSecret = hasSecret
   }
   return sources.filter(({ target }) => target !== undefined)
 }
@@ -122,7 +116,7 @@ function bindingsOf (workloads: Workload[], sources: Source[], { namespace }: Fa
   const bindings: Binding[] = []
   for (const workload of workloads.filter(({ isActive }) => isActive)) {
     const { object } = workload
-    for (const own of groupBy(workload.sources, ({ target }) => target!.tenant).values()) {
+    for (const own of workload.sourcesByTenant) {
       const consumer = consumerOf(object, object.metadata.name, own)
       bindings.push({ workload, sources: own, consumer })
     }
@@ -146,32 +140,33 @@ function collectionOf (source: Source, all: Feed['committed']): Collection | und
   return all?.get(source.target!.collection)
 }
 
-function warnOf (source: Source, delivery: Delivery, sources: Source[], plan: Plan): void {
+function planSource (source: Source, feed: Feed, facts: Facts, plan: Plan): void {
   const warn = (reason: string, message: string | undefined): void => {
     if (message !== undefined) plan.warnings.push(warning(source.object, reason, message))
   }
-  const { collection, fault, obstacle } = delivery
-  if ((fault ?? obstacle) !== undefined) return warn('CannotWrite', fault ?? obstacle)
-  const values = [...collection!.values]
-  warn('SharedKeys', source.conflictOf(source.dataOf(collection!).keys()))
+  if (feed.problem !== undefined) warn('CannotRead', `the data stays as it is. ${feed.problem}`)
+  if (!feed.isCurrent) return
 
-  const sealed = values.filter(([, { isSealed }]) => isSealed).map(([key]) => key)
-  const isSecretOfCollection = ({ object, target }: Source): boolean => (
-    object.kind === 'Secret' && JSON.stringify(target) === JSON.stringify(source.target))
-  if (sealed.length === 0 || sources.some(isSecretOfCollection)) return
-  warn('SealedKeys', `a ConfigMap gets no sealed value, so it lacks ${shortList(sealed)}. ` +
-    'Give a Secret the same annotation, and give the controller a key.')
+  const collection = collectionOf(source, feed.committed)
+  source.delivery = { ...source.progressTo(collection, facts), collection }
+  const { action, fault, obstacle } = source.delivery
+  if (action !== undefined) plan.actions.push(action)
+  if ((fault ?? obstacle) !== undefined) return warn('CannotWrite', fault ?? obstacle)
+
+  const data = source.dataOf(collection!)
+  warn('SharedKeys', source.conflictOf(data.keys()))
+  const sealed = [...collection!.values.keys()].filter((key) => !data.has(key))
+  if (sealed.length === 0 || source.hasSecret) return
+  warn('SealedKeys', `it lacks the sealed keys ${shortList(sealed)}. ${secretAdvice}`)
 }
 
 /** Returns undefined while the replica of the consumer differs from the newest one. */
-function reportOf (
-  { workload, sources, consumer }: Binding, deliveries: Map<Source, Delivery>, facts: Facts
-): Report | undefined {
+function reportOf ({ workload, sources, consumer }: Binding, facts: Facts): Report | undefined {
   const committed = facts.feeds.get(consumer.id)?.committed
   if (committed === undefined) return undefined
   const own: Delivery[] = []
   for (const source of sources) {
-    const delivery = deliveries.get(source)
+    const { delivery } = source
     if (delivery === undefined) return undefined
     if (delivery.collection?.digest !== collectionOf(source, committed)?.digest) return undefined
     own.push(delivery)
@@ -192,19 +187,24 @@ function planSpare ({ workload, sources, consumer }: Binding, facts: Facts, plan
   const podName = `${prefix}-trial-${consumer.id.slice(0, 5)}`
   const id = `${consumer.id}-spare`
   const spare: Consumer = { ...consumer, id, role: 'spare', instance: podName }
-  plan.consumers.push(spare)
+  const feed = facts.feeds.get(id)
+  const { committed, tried, isRefused = false, problem } = feed ?? {}
+  const isTrying = sources.some((source) => (
+    collectionOf(source, tried)?.digest !== collectionOf(source, committed)?.digest))
+  const isOpening = feed !== undefined && committed === undefined
+  // Any trial would fail, and hold up a shared default for all other services.
+  const isBroken = workload.isBroken || sources.some(({ delivery }) => delivery?.fault)
+  if (isBroken && !isTrying && !isOpening) return []
 
+  plan.consumers.push(spare)
   const { object } = workload
-  const { committed, tried, isRefused = false, problem } = facts.feeds.get(id) ?? {}
   if (problem !== undefined) plan.warnings.push(warning(object, 'CannotRead', problem))
   if (committed === undefined) {
     // The trial may still run, and a restart of the controller must not restart its pod.
     const present = trialObjectsOf(facts).map(({ metadata }) => metadata.name)
     return isRefused ? [] : present.filter((name) => name.startsWith(podName))
   }
-  const differs = (source: Source): boolean => (
-    collectionOf(source, tried)?.digest !== collectionOf(source, committed)?.digest)
-  if (!sources.some(differs)) {
+  if (!isTrying) {
     spare.report = { ...ready, confirms: true }
     return []
   }
@@ -223,22 +223,31 @@ function planSpare ({ workload, sources, consumer }: Binding, facts: Facts, plan
 function planCleanup (needed: Set<string>, facts: Facts, plan: Plan): void {
   const podNames = new Set(facts.objects.pods.map(({ metadata }) => metadata.name))
   for (const object of trialObjectsOf(facts)) {
-    const { name, labels, ownerReferences } = object.metadata
-    if (needed.has(name) || isTerminating(object as Pod)) continue
-    if (object.kind !== 'Pod') {
-      if (!podNames.has(labels![marks.trialOf]!)) plan.actions.push(deletionOf(object))
-      continue
+    const { name, labels, deletionTimestamp, deletionGracePeriodSeconds } = object.metadata
+    if (deletionTimestamp !== undefined) {
+      // A dead node never confirms the end of a pod, and the next trial needs its name.
+      const isStuck = ageOf(deletionTimestamp, facts) > stuckMs && deletionGracePeriodSeconds !== 0
+      if (isStuck) plan.actions.push(deletionOf(object, { gracePeriodSeconds: 0 }))
+    } else if (!needed.has(name)) {
+      if (object.kind === 'Pod') plan.actions.push(endOf(object))
+      else if (!podNames.has(labels![marks.trialOf]!)) plan.actions.push(deletionOf(object))
     }
-    const about = { kind: 'Deployment', metadata: ownerReferences![0]! } as const
-    const message = `deleted the extra pod ${name}`
-    const notice = { about, type: 'Normal', reason: 'TrialEnded', message } as const
-    plan.actions.push({ ...deletionOf(object), notice })
   }
 }
 
-/** A person can copy the label, for example to debug a pod, but then leaves out the owner. */
+function endOf (pod: Pod): Action {
+  const { name, ownerReferences: [owner] = [] } = pod.metadata
+  if (owner === undefined) return deletionOf(pod)
+  const about = { kind: 'Deployment', metadata: owner } as const
+  const message = `deleted the extra pod ${name}`
+  return { ...deletionOf(pod), notice: { about, type: 'Normal', reason: 'TrialEnded', message } }
+}
+
+/** A person can copy an extra pod with its label, but not with its name. */
 function trialObjectsOf ({ objects }: Facts): Array<Stored & Pick<Pod, 'metadata'>> {
-  return [...objects.pods, ...objects.data].filter(({ metadata }) => (
-    metadata.labels?.[marks.trialOf] !== undefined &&
-    metadata.ownerReferences?.[0]?.kind === 'Deployment'))
+  const pods = objects.pods.filter(({ metadata: { name, labels } }) => (
+    labels?.[marks.trialOf] === name))
+  const copies = objects.data.filter(({ metadata: { labels }, immutable }) => (
+    labels?.[marks.trialOf] !== undefined && immutable === true))
+  return [...pods, ...copies]
 }

@@ -1,5 +1,7 @@
 /* Judges one pod by its status. */
-import type { V1ContainerStatus, V1PodCondition } from '@kubernetes/client-node'
+import type {
+  V1ContainerStateWaiting, V1ContainerStatus, V1PodCondition,
+} from '@kubernetes/client-node'
 import type { Pod } from './types.ts'
 
 export interface Health {
@@ -27,9 +29,18 @@ export interface HealthRules {
 /** A container that has run for this time has recovered, and a pod this long unready has not. */
 const settleMs = 30_000
 
+/** A value can cause this error, for example in `subPathExpr`, unless a whole object is missing. */
+const configError = 'CreateContainerConfigError'
+const lacksObject = /not found$|^failed to sync/
+
 export function healthOf (pod: Pod, rules: HealthRules): Health {
   const obstacle = obstacleOf(pod)
   if (obstacle !== undefined) return { state: 'blocked', reason: obstacle }
+
+  const invalid = waitsOf(pod).find(({ reason }) => reason === configError)
+  if (invalid !== undefined) {
+    return { state: 'failed', reason: joined(configError, rules.mayQuote ? invalid.message : '') }
+  }
 
   const restarted = activeContainersOf(pod).filter(({ restartCount, state }) => {
     const hasRecovered = ageOf(state?.running?.startedAt, rules) >= settleMs
@@ -68,8 +79,8 @@ function obstacleOf (pod: Pod): string | undefined {
   const scheduled = conditionOf(pod, 'PodScheduled')
   if (scheduled?.status === 'False') return joined(scheduled.reason, scheduled.message)
 
-  const stuck = activeContainersOf(pod).map(({ state }) => state?.waiting)
-    .find((waiting) => /Image|Registry|CreateContainerConfigError/.test(waiting?.reason ?? ''))
+  const stuck = waitsOf(pod).find(({ reason = '', message = '' }) => (
+    /Image|Registry/.test(reason) || (reason === configError && lacksObject.test(message))))
   if (stuck !== undefined) return joined(stuck.reason, stuck.message)
 
   const ready = conditionOf(pod, 'Ready')
@@ -125,6 +136,10 @@ function activeContainersOf ({ status }: Pod): V1ContainerStatus[] {
   const { initContainerStatuses = [], containerStatuses = [] } = status ?? {}
   const working = initContainerStatuses.filter(({ state }) => state?.terminated?.exitCode !== 0)
   return [...working, ...containerStatuses]
+}
+
+function waitsOf (pod: Pod): V1ContainerStateWaiting[] {
+  return activeContainersOf(pod).flatMap(({ state }) => state?.waiting ?? [])
 }
 
 function conditionOf ({ status }: Pod, type: string): V1PodCondition | undefined {

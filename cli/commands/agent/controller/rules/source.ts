@@ -3,8 +3,8 @@ import { shortList } from '../../../../../lib/amounts.ts'
 import { targetOf, type Target } from '../../../../api/target.ts'
 import { isDangerous, isText } from '../../variables.ts'
 import {
-  digestOf, fieldManager, formatPairs, idOf, labelOf, marks, parsePairs, type Action,
-  type Collection, type DataObject, type Facts, type Value,
+  digestOf, fieldManager, idOf, isRefusal, labelOf, marks, type Action, type Collection,
+  type DataObject, type Facts, type Value,
 } from './types.ts'
 
 /** As the object has it, and so in Base64 for a Secret. */
@@ -26,11 +26,13 @@ export interface Progress {
   obstacle?: string
 }
 
+/** The newest values of a source, and the way to them. */
+export type Delivery = Progress & { collection: Collection | undefined }
+
 /** These managers stand for no manifest, so they never write a key again. */
 const formerManagers = ['kubectl-create', 'before-first-apply']
 
-/** With these statuses, the API server refuses the content of an object. */
-const refusals = [400, 413, 422]
+export const secretAdvice = 'Give a Secret the same annotation, and give the controller a key.'
 
 export class Source {
   readonly object: DataObject
@@ -38,19 +40,16 @@ export class Source {
   /** Undefined if the annotation is invalid. */
   readonly target: Target | undefined
   readonly readers: Reader[] = []
-  /** The hash of the last write of the controller. Undefined if the data has changed since. */
-  readonly writtenHash: string | undefined
+  /** A Secret has the same collection, and so gets its sealed values. */
+  hasSecret = false
+  /** Undefined while no node confirms the values. */
+  delivery: Delivery | undefined
   readonly #data: Data
   readonly #annotations: Record<string, string>
   /** The tenant and the collection, as the annotation has them. */
   readonly #origin: string
   /** The keys that the controller has written or shares. */
   readonly #ownKeys: Set<string>
-  /**
-   * By the UID of a reader: the hash of the data before the controller first changed it. A pod
-   * template needs no hash for this data, so neither the start nor an undo restarts its pods.
-   */
-  readonly #firstHashes: Map<string, string>
 
   constructor (object: DataObject) {
     this.object = object
@@ -60,13 +59,21 @@ export class Source {
     this.target = targetOf(this.#origin)
     this.#data = new Map(Object.entries(object.data ?? {}))
     this.#ownKeys = new Set(this.#keysOf((manager) => manager === fieldManager))
-    this.#firstHashes = parsePairs(this.#annotations[marks.firstHashes])
-    const hash = this.#hashOf([...this.#data].filter(([key]) => this.#ownKeys.has(key)))
-    this.writtenHash = hash === this.#annotations[marks.hash] ? hash : undefined
   }
 
-  firstHashOf (readerUid: string): string | undefined {
-    return this.#firstHashes.get(readerUid)
+  /** The object has the newest values. */
+  get isDelivered (): boolean {
+    const { delivery } = this
+    return delivery !== undefined && delivery.action === undefined && delivery.fault === undefined
+  }
+
+  /**
+   * Returns the name of the last change, or undefined for a reader that has come after it. The
+   * first change of an object has only the hash of its data, and later ones also have a serial.
+   */
+  changeFor (uid: string): string | undefined {
+    const readers = this.#annotations[marks.readers]?.split(',') ?? []
+    return readers.includes(uid) ? this.#annotations[marks.change] : undefined
   }
 
   /** Returns the keys that the controller writes. A ConfigMap gets no sealed value. */
@@ -98,6 +105,10 @@ export class Source {
       if (fault !== undefined) return `the key ${JSON.stringify(key)} ${fault}`
     }
     const removed = this.#changedKeysOf(data).filter((key) => !data.has(key))
+    const sealed = removed.find((key) => collection.values.has(key))
+    if (sealed !== undefined && !this.hasSecret) {
+      return `${this.label} would lose the sealed key ${JSON.stringify(sealed)}. ${secretAdvice}`
+    }
     for (const { label, requiredKeys } of this.readers) {
       const missed = removed.find((key) => requiredKeys.includes(key))
       if (missed === undefined) continue
@@ -132,7 +143,9 @@ export class Source {
     if (claim !== undefined) return progressOf(claim, facts)
     const conflict = this.conflictWith(collection!)
     if (conflict !== undefined) return { fault: conflict }
-    return this.writtenHash === this.#hashOf(data) ? {} : progressOf(this.#writeOf(data), facts)
+    const isWritten = this.#changedKeysOf(data).length === 0 &&
+      this.#annotations[marks.hash] === saltedHashOf(this.object, data)
+    return isWritten ? {} : progressOf(this.#writeOf(data), facts)
   }
 
   #faultOfValue (key: string, { text, fault }: Value): string | undefined {
@@ -163,13 +176,16 @@ export class Source {
   #writeOf (data: Data): Action {
     const { kind, metadata: { name, resourceVersion } } = this.object
     const changed = this.#changedKeysOf(data)
-    const hash = this.#hashOf(data)
-    const previous = this.#annotations[marks.hash] ?? 'unmanaged'
-    const annotations: Record<string, string | null> = { [marks.hash]: hash }
+    const hash = saltedHashOf(this.object, data)
+    const previous = this.#annotations[marks.hash]
+    const annotations = { [marks.hash]: hash }
     // If only the object has lost its data, the pods still have the right values.
-    if (changed.length > 0 && previous !== hash) {
-      annotations[marks.firstHashes] = formatPairs(
-        this.readers.map(({ uid }) => [uid, this.firstHashOf(uid) ?? previous]))
+    if (changed.length > 0 && hash !== previous) {
+      // An undo must not restore the earlier template. Kubernetes would keep its pods, although
+      // each container that has started in between has the values that were undone.
+      const serial = previous === undefined ? '' : `.${digestOf(resourceVersion).slice(0, 8)}`
+      annotations[marks.change] = hash + serial
+      annotations[marks.readers] = this.readers.map(({ uid }) => uid).sort().join()
     }
     const patch = Object.fromEntries(changed.map((key) => [key, data.get(key) ?? null]))
     const message = changed.length === 0
@@ -196,14 +212,10 @@ export class Source {
       .flatMap(({ fieldsV1 }) => Object.keys(fieldsV1?.['f:data'] ?? {}))
       .flatMap((field) => field.startsWith('f:') ? field.slice('f:'.length) : [])
   }
-
-  #hashOf (data: Iterable<[string, string]>): string {
-    return saltedHashOf(this.object, data)
-  }
 }
 
 /** All readers of pods see the hash. Without the UID of a Secret, they cannot guess its values. */
-export function saltedHashOf (object: DataObject, data: Iterable<[string, string]>): string {
+export function saltedHashOf (object: DataObject, data: Data): string {
   const salt = object.kind === 'Secret' ? object.metadata.uid : ''
   return digestOf([salt, [...data].sort(([a], [b]) => a < b ? -1 : 1)])
 }
@@ -213,6 +225,6 @@ export function progressOf (action: Action, { failures }: Facts): Progress {
   const failure = failures.get(idOf(action))
   if (failure === undefined) return { action }
   const reason = `cannot write the ${action.kind}: ${failure.message}`
-  if (refusals.includes(failure.status)) return { action, fault: reason }
+  if (isRefusal(failure)) return { action, fault: reason }
   return { action, obstacle: reason }
 }

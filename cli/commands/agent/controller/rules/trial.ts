@@ -57,10 +57,7 @@ function stepOfPod (
     const failure = facts.failures.get(idOf(creation))
     return { report: failure === undefined ? creating : blocked(failure.message), action: creation }
   }
-  if (isTerminating(pod)) {
-    const reason = 'the previous extra pod is ending'
-    return { report: isGone(pod, facts.now) ? blocked(reason) : starting(reason) }
-  }
+  if (isTerminating(pod)) return { report: starting('the previous extra pod is ending') }
   // A new image or other values need a new pod.
   if (pod.metadata.annotations?.[marks.hash] !== creation.hash) {
     return { report: creating, action: deletionOf(pod) }

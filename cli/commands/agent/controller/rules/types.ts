@@ -14,7 +14,8 @@ export const marks = {
   canary: 'changewell.io/canary',
   readyTimeout: 'changewell.io/ready-timeout',
   hash: 'changewell.io/hash',
-  firstHashes: 'changewell.io/first-hashes',
+  change: 'changewell.io/change',
+  readers: 'changewell.io/readers',
   hashes: 'changewell.io/hashes',
   trialOf: 'changewell.io/trial-of',
 }
@@ -77,8 +78,14 @@ export interface Facts {
   objects: Objects
   /** By the id of the consumer. */
   feeds: ReadonlyMap<string, Feed>
-  /** The last errors, by `idOf` their action. A status of 0 means that there was no response. */
-  failures: ReadonlyMap<string, { status: number, message: string }>
+  /** The last errors, by `idOf` their action. */
+  failures: ReadonlyMap<string, Failure>
+}
+
+export interface Failure {
+  /** 0 if there was no response. */
+  status: number
+  message: string
 }
 
 export interface Report {
@@ -131,6 +138,11 @@ export function idOf ({ verb, kind, name, body }: Action): string {
   return digestOf([verb, kind, name, body])
 }
 
+/** Returns true if the API server refuses the content of an object. */
+export function isRefusal ({ status }: Failure): boolean {
+  return [400, 413, 422].includes(status)
+}
+
 export function digestOf (value: unknown): string {
   return hash('sha256', JSON.stringify(value)).slice(0, 16)
 }
@@ -144,16 +156,6 @@ export function warning (about: Stored, reason: string, message: string): Notice
   return { about, type: 'Warning', reason, message }
 }
 
-export function deletionOf ({ kind, metadata: { name, uid } }: Stored): Action {
-  return { verb: 'delete', kind, name, body: { preconditions: { uid } } }
-}
-
-/** Reads an annotation such as `a=1,b=2`. */
-export function parsePairs (text = ''): Map<string, string> {
-  return new Map([...text.matchAll(/([^,=]+)=([^,=]+)/g)].map(([, key, value]) => [key!, value!]))
-}
-
-/** Returns null for no pairs, which removes the annotation in a patch. */
-export function formatPairs (pairs: Iterable<[string, string]>): string | null {
-  return [...pairs].map((pair) => pair.join('=')).sort().join() || null
+export function deletionOf ({ kind, metadata: { name, uid } }: Stored, options = {}): Action {
+  return { verb: 'delete', kind, name, body: { preconditions: { uid }, ...options } }
 }

@@ -1,12 +1,13 @@
 /* A workload is a Deployment, a StatefulSet or a DaemonSet. Kubernetes replaces its pods. */
 import type { V1Container, V1PodTemplateSpec } from '@kubernetes/client-node'
+import { groupBy } from '../../../../../lib/group-by.ts'
 import { secondsOf } from '../../../../options/duration.ts'
 import { healthOf, isGone, isTerminating, type Health, type HealthRules } from './health.ts'
 import { referencesIn } from './references.ts'
 import type { Source } from './source.ts'
 import {
-  deletionOf, formatPairs, idOf, marks, parsePairs, warning, type Action, type Facts,
-  type Notice, type Pod, type Report, type WorkloadObject,
+  deletionOf, idOf, marks, warning, type Action, type Facts, type Notice, type Pod, type Report,
+  type WorkloadObject,
 } from './types.ts'
 
 const readyTimeoutDefault = '2m'
@@ -14,10 +15,8 @@ const readyTimeoutDefault = '2m'
 export class Workload {
   readonly object: WorkloadObject
   readonly template: V1PodTemplateSpec
-  readonly sources: Source[]
+  readonly sourcesByTenant: Source[][]
   readonly rules: HealthRules
-  /** Starts a rolling update. Undefined if the template is up to date. */
-  readonly update: Action | undefined
   readonly warnings: Notice[] = []
   readonly #facts: Facts
   readonly #pods: Pod[]
@@ -29,7 +28,7 @@ export class Workload {
   ) {
     this.object = object
     this.template = object.spec!.template
-    this.sources = sources
+    this.sourcesByTenant = [...groupBy(sources, ({ target }) => target!.tenant).values()]
     this.#facts = facts
     this.#pods = pods.filter((pod) => !isGone(pod, facts.now))
     this.rules = {
@@ -39,7 +38,10 @@ export class Workload {
       mayQuote: !referencesIn(this.template.spec!).some(({ label }) => label.startsWith('secret/')),
       warnings,
     }
-    this.update = this.#updateOfTemplate()
+    if (!['true', 'false'].includes(this.#canaryChoice)) {
+      const message = `${marks.canary} must be "true" or "false", so there is no canary`
+      this.warnings.push(warning(object, 'InvalidAnnotation', message))
+    }
   }
 
   /** False if Kubernetes would not bring a change to all pods. No write waits for them then. */
@@ -53,16 +55,21 @@ export class Workload {
 
   /** Says why the workload must not have one more pod. */
   get noCanaryCause (): string | undefined {
-    const { kind, metadata, spec } = this.object
+    const { kind, spec } = this.object
     if (kind !== 'Deployment') return `it is a ${kind}`
-    const choice = metadata.annotations?.[marks.canary] ?? 'true'
-    if (choice !== 'true') return `${marks.canary} is ${JSON.stringify(choice)}`
+    if (this.#canaryChoice !== 'true') return `${marks.canary} is not "true"`
     if (spec!.strategy?.type === 'Recreate') return 'its strategy is Recreate'
     if (parseInt(String(spec!.strategy?.rollingUpdate?.maxSurge)) === 0) return 'maxSurge is 0'
     const claims = (this.template.spec!.volumes ?? [])
       .flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? [])
     const exclusive = claims.find((name) => !this.#isShared(name))
     return exclusive && `the volume ${exclusive} is for one pod`
+  }
+
+  /** New pods fail with the stored values. */
+  get isBroken (): boolean {
+    const failed = this.#updated.filter(({ state }) => state === 'failed')
+    return 2 * failed.length > this.#newestPods || this.#timeout !== undefined
   }
 
   /** Says why the failure of an extra pod can have another cause than its values. */
@@ -74,6 +81,29 @@ export class Workload {
     const running = this.#healthsOf(this.#pods).filter(({ state }) => state !== 'blocked')
     const ready = running.filter(({ state }) => state === 'ready')
     return 2 * ready.length > running.length ? undefined : 'the other pods are not ready either'
+  }
+
+  /** Starts a rolling update. Undefined if the template is up to date, or must wait. */
+  get update (): Action | undefined {
+    const { kind, metadata: { name, uid, resourceVersion } } = this.object
+    const pairs = this.template.metadata?.annotations?.[marks.hashes]?.split(',') ?? []
+    const hashes = new Map(pairs.map((pair) => pair.split('=') as [string, string]))
+    // One write can change several sources, and no pod should start with half of it.
+    const complete = this.sourcesByTenant.filter((own) => own.every((each) => each.isDelivered))
+    const changed = complete.flat().filter((source) => {
+      const change = source.changeFor(uid)
+      // A source that was created again with the same data needs no restart.
+      return change !== undefined && hashes.get(source.label)?.startsWith(change) !== true
+    })
+    if (changed.length === 0) return undefined
+    for (const source of changed) hashes.set(source.label, source.changeFor(uid)!)
+    const text = [...hashes].map((pair) => pair.join('=')).sort().join()
+    const template = { metadata: { annotations: { [marks.hashes]: text } } }
+    const cause = this.noCanaryCause
+    const message = `updated the pod template for the values of ${changed[0]!.label}` +
+      (cause === undefined ? '' : `. There is no canary, because ${cause}.`)
+    const body = { metadata: { resourceVersion }, spec: { template } }
+    return { verb: 'patch', kind, name, body, notice: this.notice('ValuesChanged', message) }
   }
 
   /**
@@ -92,15 +122,16 @@ export class Workload {
 
   /** Returns the state of the pods, once the sources have the values. */
   report (): Report {
-    if (this.update !== undefined) {
-      const failure = this.#facts.failures.get(idOf(this.update))
+    const { update } = this
+    if (update !== undefined) {
+      const failure = this.#facts.failures.get(idOf(update))
       return failure === undefined ? starting('the update starts') : blocked(failure.message)
     }
-    const updated = this.#healthsOf(this.#pods.filter((pod) => this.#isUpdated(pod)))
+    const updated = this.#updated
     const inState = (...states: Array<Health['state']>): Health[] => (
       updated.filter(({ state }) => states.includes(state)))
     // Like the verdict, the report tolerates a quarter of the pods.
-    const isTooMany = (healths: Health[]): boolean => 4 * healths.length > updated.length
+    const isTooMany = (healths: Health[]): boolean => 4 * healths.length > this.#newestPods
     if (isTooMany(inState('failed'))) return unready(inState('failed')[0]!.reason)
 
     const started = inState('ready', 'unready').length
@@ -120,16 +151,34 @@ export class Workload {
     return { about: this.object, type: 'Normal', reason, message }
   }
 
+  /** The pods that have the newest values. */
+  get #updated (): Health[] {
+    return this.#healthsOf(this.#pods.filter((pod) => this.#isUpdated(pod)))
+  }
+
+  /** During the update of an image, only some of the pods with the newest values are new. */
+  get #newestPods (): number {
+    return Math.min(this.#updated.length, this.object.status?.updatedReplicas ?? Infinity)
+  }
+
+  get #canaryChoice (): string {
+    return this.object.metadata.annotations?.[marks.canary]?.toLowerCase() ?? 'true'
+  }
+
   get #wantedPods (): number {
     return this.object.spec!.replicas ?? this.object.status?.desiredNumberScheduled ?? 0
   }
 
   /** A quota, for example, can keep a Deployment from creating pods. */
   get #obstacle (): string | undefined {
+    const refusal = this.object.status?.conditions?.find(({ type }) => type === 'ReplicaFailure')
+    return refusal?.message ?? this.#timeout
+  }
+
+  /** Says that Kubernetes has given up on a rolling update. */
+  get #timeout (): string | undefined {
     const conditions = this.object.status?.conditions ?? []
-    const refusal = conditions.find(({ type }) => type === 'ReplicaFailure')
-    const timeout = conditions.find(({ reason }) => reason === 'ProgressDeadlineExceeded')
-    return (refusal ?? timeout)?.message
+    return conditions.find(({ reason }) => reason === 'ProgressDeadlineExceeded')?.message
   }
 
   #healthsOf (pods: Pod[]): Health[] {
@@ -147,26 +196,6 @@ export class Workload {
   #isShared (claim: string): boolean {
     const found = this.#facts.objects.claims.find(({ metadata }) => metadata!.name === claim)
     return found?.spec?.accessModes?.some((mode) => mode.endsWith('Many')) === true
-  }
-
-  #updateOfTemplate (): Action | undefined {
-    const { kind, metadata: { name, uid, resourceVersion } } = this.object
-    const hashes = parsePairs(this.template.metadata?.annotations?.[marks.hashes])
-    const changed = this.sources.filter((source) => {
-      const hashOfPods = hashes.get(source.label) ?? source.firstHashOf(uid) ?? source.writtenHash
-      return source.writtenHash !== undefined && source.writtenHash !== hashOfPods
-    })
-    if (changed.length === 0) return undefined
-    for (const source of changed) {
-      if (source.writtenHash === source.firstHashOf(uid)) hashes.delete(source.label)
-      else hashes.set(source.label, source.writtenHash!)
-    }
-    const template = { metadata: { annotations: { [marks.hashes]: formatPairs(hashes) } } }
-    const cause = this.noCanaryCause
-    const message = `updated the pod template for the values of ${changed[0]!.label}` +
-      (cause === undefined ? '' : `. There is no canary, because ${cause}.`)
-    const body = { metadata: { resourceVersion }, spec: { template } }
-    return { verb: 'patch', kind, name, body, notice: this.notice('ValuesChanged', message) }
   }
 
   #readyTimeoutSeconds (): number {
