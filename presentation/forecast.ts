@@ -78,14 +78,15 @@ function warningsOf ({ programs, untried, untriedCount, gaps }: Forecast): strin
   }
   warnOfSingle(single.filter(isInStage), 'tries the change, so a crash interrupts it')
   warnOfSingle(single.filter((program) => !isInStage(program)), 'gets the change last, without a trial of its own')
-  const workloads = untried.filter(({ workload }) => workload)
+  // A write is not undone for a workload that was already unwell.
+  const workloads = untried.filter(({ workload, cause }) => workload && cause !== 'unwell')
   if (workloads.length > 0) {
     const subject = workloads.length === 1 ? '1 workload has' : `${countText(workloads.length, 'workload')} have`
     warnings.push(`${subject} no canary: ${namesOf(workloads)}. ` +
       'A rolling update follows the last write, and the cluster undoes a bad write.')
   }
   for (const [cause, reason] of Object.entries(untriedReasons)) {
-    const groups = untried.filter((group) => group.cause === cause && !group.workload)
+    const groups = untried.filter((group) => group.cause === cause && !workloads.includes(group))
     if (groups.length === 0) continue
     warnings.push(`Only the last write reaches ${countText(instancesOf(groups), 'instance')} (${reason}): ${namesOf(groups)}.`)
   }

@@ -173,6 +173,7 @@ function untriedOf (
 
   function causeOf (member: Member): UntriedCause | undefined {
     if (member.isJob) return 'job'
+    if (member.isWorkload && member.wasUnwell) return 'unwell'
     // Only a library that supports trials sends a pick.
     if (member.pick === undefined) return 'library'
     if (oversized.has(member)) return 'too-large'

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import t, { type Test } from 'tap'
-import type { Feed } from '../../cli/commands/agent/controller/rules/types.ts'
+import type { Feed, Report } from '../../cli/commands/agent/controller/rules/types.ts'
 import { rejecting } from '../../cli/commands/agent/controller/rules/trial.ts'
 import { ready, starting, unready } from '../../cli/commands/agent/controller/rules/workload.ts'
 import { Subscription } from '../../cli/commands/agent/controller/subscription.ts'
@@ -18,7 +18,7 @@ const node = await startNode(t)
 const recipient = newRecipient('shop')
 const confirming = { ...ready, confirms: true } as const
 
-function subscribe (t: Test, { tenant }: Fleet, role: 'workload' | 'spare', confirmed = 0): Subscription {
+function subscribe (t: Test, { tenant }: Fleet, role: 'workload' | 'spare' | 'job', confirmed = 0): Subscription {
   const consumer = { id: randomUUID(), role, tenant: `${tenant}/web`, collections: ['env'], name: 'web', instance: role }
   const context = { connection: { url: node.url }, keys: [recipient.privateKey], onChange: () => {} }
   const subscription = new Subscription(consumer, confirmed, context)
@@ -125,4 +125,18 @@ t.test('keeps no other collection of the tenant', async (t) => {
   t.teardown(() => replica.close())
   await replica.reached((await fleet.write([{ ...other, key: 'second', data: 2 }, fleet.put('MODE', 'new')])).revision)
   t.strictSame([[...replica.view().collections.keys()], replica.collection('env').get('MODE')], [['env'], 'new'])
+})
+
+t.test('claims no success for a paused workload, but still rejects values', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const job = subscribe(t, fleet, 'job')
+  async function verdictAfter (mode: string, report: Report): Promise<unknown> {
+    const { revision } = await fleet.write([fleet.put('MODE', mode)])
+    await untilMode(job, mode)
+    job.report(report)
+    await untilListed(fleet, (each) => (each.rejected ?? each).revision >= revision)
+    return (await node.post('/verdicts', { tenants: [fleet.tenant], since: revision - 1, until: revision })).body
+  }
+  matches(t, await verdictAfter('new', confirming), { result: 'good', running: 0, expected: 0 })
+  matches(t, await verdictAfter('bad', rejecting('immutable')), { result: 'bad' })
 })

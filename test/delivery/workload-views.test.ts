@@ -82,3 +82,10 @@ t.test('shows the extra instance of a rollout, and the rolling update after its 
   await printed(command, `  ${updateLine(1)}`)
   matches(t, (await changewell('rollouts', 'show', id)).stdout, containing(updateLine(1)))
 })
+
+t.test('promises no undo for a workload that is already unready', async (t) => {
+  await update(db, { readiness: { state: 'unready', reason: 'crashes' } })
+  const { stderr } = await changewell('put', `${tenant}/env`, 'MODE', '9', '--stages', '5%:1h', '--dry-run')
+  t.match(stderr, /Only the last write reaches 1 instance \(already unready.*\): db in/)
+  t.notMatch(stderr, /undoes/)
+})

@@ -43,7 +43,7 @@ export interface ConsumerOptions {
    *
    * @internal
    */
-  controlled?: { id: string, role: 'workload' | 'spare' } | undefined
+  controlled?: { id: string, role: 'workload' | 'spare' | 'job' } | undefined
 }
 
 /** The parts of a replica that a probe needs. */

@@ -32,7 +32,7 @@ secrets:
   # change all Secrets of the namespace. Empty: the controller has no permission for Secrets.
   keySecret: ""
 
-# Enough for 200 Deployments with small tenants. Each workload keeps two copies of its tenant in memory.
+# Enough for 200 Deployments with small collections.
 resources:
   requests:
     cpu: 100m

@@ -124,7 +124,11 @@ function bindingsOf (workloads: Workload[], sources: Source[], { namespace }: Fa
   const bound = new Set(bindings.flatMap((binding) => binding.sources))
   for (const source of sources.filter((each) => !bound.has(each))) {
     const consumer = consumerOf(source.object, source.label, [source])
-    bindings.push({ sources: [source], consumer })
+    // The pods of a paused workload lack the values, even if the source has them.
+    const isHeld = workloads.some((each) => (
+      each.hasPods && each.sourcesByTenant.flat().includes(source)))
+    const job: Consumer = { ...consumer, id: `${consumer.id}-job`, role: 'job' }
+    bindings.push({ sources: [source], consumer: isHeld ? job : consumer })
   }
   return bindings
 }

@@ -99,7 +99,8 @@ export interface Report {
 export interface Consumer {
   /** Stays the same after a restart of the controller. */
   id: string
-  role: 'workload' | 'spare'
+  /** No write waits for a `job`, and it proves nothing. It can only reject values. */
+  role: 'workload' | 'spare' | 'job'
   tenant: string
   collections: string[]
   name: string

@@ -53,6 +53,10 @@ export class Workload {
     return this.#wantedPods > 0 && paused !== true && !isManual && !isDeleted
   }
 
+  get hasPods (): boolean {
+    return this.#pods.length > 0
+  }
+
   /** Says why the workload must not have one more pod. */
   get noCanaryCause (): string | undefined {
     const { kind, spec } = this.object
