@@ -109,7 +109,7 @@ function probeNoteOf ({ programs }: Forecast): string | undefined {
   const lacking = programs.filter(({ hasProbe }) => hasProbe === false)
   if (lacking.length === 0) return undefined
   return `Without a readiness probe, a program can pass a stage while it answers with errors: ${namesOf(lacking)}. ` +
-    'Add one with "run --ready URL", or in the client library.'
+    (lacking.every(({ hasSpare }) => hasSpare) ? 'Add one to its pods.' : 'Add one with "run --ready URL", or in the client library.')
 }
 
 function isInStage ({ stages }: Forecast['programs'][number]): boolean {

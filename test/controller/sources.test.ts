@@ -95,12 +95,14 @@ t.test('rejects the removal of a key that a pod requires', async (t) => {
   }
 })
 
-t.test('refuses an immutable ConfigMap and an annotation without a tenant', async (t) => {
+t.test('refuses an immutable ConfigMap and a missing or invalid annotation', async (t) => {
   const scene = new Scene({ ZONE: 'UTC' })
   scene.addSource().immutable = true
   matches(t, scene.plan(), { actions: [], warnings: [{ message: /is immutable/ }] })
   scene.source.metadata.annotations['changewell.io/collection'] = 'env'
   matches(t, scene.plan(), { actions: [], consumers: [], warnings: [{ reason: 'InvalidAnnotation' }] })
+  scene.source.metadata.annotations = { 'changewell.io/hash': '1' }
+  matches(t, scene.plan(), { actions: [], consumers: [], warnings: [{ message: /^it gets no values without/ }] })
 })
 
 t.test('blames the values only if Kubernetes refuses their content', async (t) => {
@@ -119,7 +121,7 @@ t.test('writes nothing while no node confirms the values', async (t) => {
   matches(t, scene.plan(), { actions: [], warnings: [] })
   t.equal(scene.report('workload'), undefined)
   scene.feedOf = () => ({ isCurrent: false, committed: undefined!, isRefused: true, problem: 'Access denied' })
-  matches(t, scene.plan(), { actions: [], warnings: [{ about: { kind: 'ConfigMap' }, message: 'the data stays as it is. Access denied' }, { about: { kind: 'Deployment' } }] })
+  matches(t, scene.plan(), { actions: [], warnings: [{ about: { kind: 'ConfigMap' }, message: /^cannot read acme\/checkout\/env.*stays as it is. Access denied$/ }, { about: { kind: 'Deployment' } }] })
 })
 
 t.test('takes the values of the newest replica, and confirms nothing for a slower one', async (t) => {
@@ -168,6 +170,8 @@ t.test('rejects the sealing of a key that no Secret would get', async (t) => {
   scene.committed = { PASSWORD: { sealed: 'hunter2' } }
   t.match(scene.report('workload').rejection, /^configmap\/env would lose the sealed key "PASSWORD"/)
   scene.addSource({}, 'kubectl-create', 'Secret')
+  t.match(scene.report('workload').rejection, /add it to the pods/)
+  scene.web.spec.template.spec.containers[0].envFrom.push({ secretRef: { name: 'env' } })
   t.equal(scene.report('workload').rejection, undefined)
   t.strictSame(scene.source.data, {})
 })

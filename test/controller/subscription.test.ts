@@ -6,6 +6,7 @@ import { ready, starting, unready } from '../../cli/commands/agent/controller/ru
 import { Subscription } from '../../cli/commands/agent/controller/subscription.ts'
 import { openReplica } from '../../clients/node/src/replica.ts'
 import { seal } from '../../model/sealed/cipher.ts'
+import { commandsOf } from '../app/command.ts'
 import { Fleet } from '../rollouts/fleet.ts'
 import { newRecipient } from '../sealed/keys.ts'
 import { containing, matches } from '../support/matches.ts'
@@ -139,4 +140,16 @@ t.test('claims no success for a paused workload, but still rejects values', asyn
   }
   matches(t, await verdictAfter('new', confirming), { result: 'good', running: 0, expected: 0 })
   matches(t, await verdictAfter('bad', rejecting('immutable')), { result: 'bad' })
+})
+
+t.test('lets the plan warn of a missing probe', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const spare = subscribe(t, fleet, 'spare')
+  await untilMode(spare, 'old')
+  await untilListed(fleet, (consumer) => consumer.spare)
+  spare.report({ ...confirming, lacksProbe: true })
+  const path = `/tenants/${fleet.tenant}/consumers?descendants=true`
+  await waitFor(async () => (await node.get(path)).body.consumers.length === 0, 'an idle spare')
+  const { stderr } = await commandsOf(t, node)('put', `${fleet.tenant}/env`, 'MODE', '1', '--stages', '5%:1h', '--dry-run')
+  t.match(stderr, /Without a readiness probe.*: web in .* Add one to its pods\./)
 })

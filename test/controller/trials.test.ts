@@ -98,7 +98,8 @@ t.test('rejects a trial with the reason that Kubernetes gives', async (t) => {
   const scene = trying()
   warnOf(scene, 'Readiness probe failed: statuscode: 503')
   warnOf(scene, 'Readiness probe failed: connection refused', 100)
-  t.equal(reportWith(statuses.hanging, scene).rejection, 'the pod was not ready within 120 seconds: Readiness probe failed: statuscode: 503')
+  t.equal(reportWith(statuses.hanging, scene).rejection,
+    'the pod was not ready within 120 seconds (changewell.io/ready-timeout): Readiness probe failed: statuscode: 503')
   t.equal(reportWith(statusOf(running(600), false, 31), scene).rejection, 'Readiness probe failed: statuscode: 503')
   matches(t, scene.plan().warnings, [{ about: { kind: 'Deployment' }, reason: 'TrialFailed' }])
 })
@@ -258,3 +259,10 @@ for (const [ending, end] of Object.entries(endings)) {
     t.strictSame(scene.trialObjects, [])
   })
 }
+
+t.test('says that an idle spare would have no readiness probe', async (t) => {
+  const scene = Scene.managed()
+  t.equal(scene.report('spare').lacksProbe, true)
+  scene.web.spec.template.spec.containers[0].readinessProbe = {}
+  t.equal(scene.report('spare').lacksProbe, undefined)
+})

@@ -211,11 +211,12 @@ export class Consumer {
   }
 
   /** Returns true if the state is new. */
-  setReadiness ({ state, reason, blocked }: Readiness): boolean {
+  setReadiness (readiness: Readiness | undefined): boolean {
+    const { state, reason, blocked } = readiness ?? {}
     const isNew = state !== this.#readiness?.state || blocked !== this.#readiness?.blocked
     if (isNew) this.#activeAt = performance.now()
-    const hasReason = state !== 'ready' && reason !== undefined
-    this.#readiness = hasReason ? { state, reason: reasonText(reason), ...blocked && { blocked } } : { state }
+    const failure = state !== 'ready' && reason !== undefined && { reason: reasonText(reason), ...blocked && { blocked } }
+    this.#readiness = state && { state, ...failure }
     return isNew
   }
 
@@ -232,7 +233,7 @@ export class Consumer {
     const newest = isTrialNewer ? rejectedTrial : rejected
     const trial = this.trials.idAt(revision)
     const { workload, spare } = this.#identity
-    const isIdle = trial === undefined && this.#readiness?.state === 'ready'
+    const isIdle = trial === undefined && (this.#readiness?.state ?? 'ready') === 'ready'
     const isQuiet = (workload ?? spare) && isIdle && performance.now() - this.#activeAt > quiet.afterMs
     return {
       ...this.#identity,

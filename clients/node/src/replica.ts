@@ -435,7 +435,7 @@ export class Replica extends EventEmitter<Events> {
    *
    * @internal
    */
-  reportReadiness (readiness: Readiness): void {
+  reportReadiness (readiness: Readiness | undefined): void {
     if (this.#consumer?.setReadiness(readiness) === true) this.#reporter.request()
   }
 

@@ -1,6 +1,9 @@
+import { connect } from 'node:net'
 import type { Test } from 'tap'
+import { freePort } from '../../support/free-port.ts'
 import { matches } from '../../support/matches.ts'
 import { logged, type Controller, type Setup } from '../controller-setup.ts'
+import { waitFor } from './wait-for.ts'
 
 export async function takeovers (t: Test, setup: Setup): Promise<void> {
   const { namespace } = setup
@@ -32,6 +35,22 @@ export async function takeovers (t: Test, setup: Setup): Promise<void> {
     await setup.settle()
     t.equal((await namespace.get('deployments/web')).metadata.generation, 1, 'the restart restarts no pod')
     matches(t, await (await replaceWith('third', 'SIGTERM', t)).ended, { code: 0 })
+  })
+
+  await t.test('becomes ready as a standby only if it reaches Changewell', async (t) => {
+    const [wrongPort, readyPort] = [await freePort(), await freePort()]
+    const isReady = (): Promise<boolean> => new Promise((resolve) => {
+      connect(readyPort, '127.0.0.1').on('error', () => resolve(false)).on('close', () => resolve(true)).end()
+    })
+    const lost = await setup.startController([`--ready-port=${readyPort}`, `--url=http://127.0.0.1:${wrongPort}`])
+    await logged(lost, new RegExp(`warning: .*${wrongPort}`))
+    await setup.deliver('web', 'A', 'beside a wrong URL')
+    t.equal(await isReady(), false)
+    t.strictSame(lost.proxy.calls, [], 'it does not ask for the Lease')
+    const standby = await setup.startController([`--ready-port=${readyPort}`])
+    await waitFor(isReady, 'the port')
+    for (const { child } of [lost, standby]) child.kill('SIGTERM')
+    matches(t, await Promise.all([lost.ended, standby.ended]), [{ code: 0 }, { code: 0 }])
   })
 
   await t.test('takes over from a killed controller', async (t) => {

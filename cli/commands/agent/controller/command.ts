@@ -1,8 +1,10 @@
 import { createServer } from 'node:net'
 import { exit, stderr } from 'node:process'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { InvalidArgumentError, type Command } from 'commander'
 import { newInstance } from '../../../../clients/node/src/consumer.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
+import { callOnce } from '../../../api/call.ts'
 import { clientOptionsOf } from '../../../api/client-options.ts'
 import { withoutSecrets } from '../../../failures/without-secrets.ts'
 import { integerOption } from '../../../options/arguments.ts'
@@ -72,6 +74,7 @@ async function run (options: Options, command: Command): Promise<void> {
   const stopping = new AbortController()
   const stop = (): void => lease.isHeld ? stopping.abort() : exit(0)
   process.on('SIGTERM', stop).on('SIGINT', stop)
+  await waitForCluster(url)
   const onReady = openerOf(options.readyPort)
   await lease.acquire(onReady)
   stderr.write(`changewell: managing the namespace ${api.namespace}\n`)
@@ -84,6 +87,22 @@ async function run (options: Options, command: Command): Promise<void> {
     fail(error.message)
   }
   exit(0)
+}
+
+/** A controller with a wrong URL or token must not take the place of one that works. */
+async function waitForCluster (url: string): Promise<void> {
+  let printed = ''
+  for (;;) {
+    try {
+      await callOnce(url, 'GET', '/whoami')
+      return
+    } catch (error) {
+      if (!(error instanceof ExplainedError)) throw error
+      if (error.message !== printed) printWarning(withoutSecrets(error.message))
+      printed = error.message
+      await sleep(2000)
+    }
+  }
 }
 
 /** Returns a function that opens the port at its first call. */

@@ -38,7 +38,9 @@ export function watchObjects (
 
 function trimData (object: DataObject): DataObject | undefined {
   const { annotations = {}, labels = {} } = object.metadata
-  return marks.collection in annotations || marks.trialOf in labels ? object : undefined
+  // A manifest can remove the annotation by accident, and a person can misspell it.
+  const isAnnotated = Object.keys(annotations).some((name) => name.startsWith('changewell.io/'))
+  return isAnnotated || marks.trialOf in labels ? object : undefined
 }
 
 function trimWorkload (object: WorkloadObject): WorkloadObject {

@@ -87,7 +87,7 @@ export class Subscription {
     const text = JSON.stringify([revision, report])
     if (text === this.#lastReport) return
     this.#lastReport = text
-    replica.reportReadiness(report.readiness)
+    replica.reportReadiness(report.lacksProbe ? undefined : report.readiness)
     if (report.rejection !== undefined) return replica.reject(revision, report.rejection)
     replica.withdrawRejection()
     if (report.confirms !== true) return

@@ -10,7 +10,7 @@ import { secretAdvice, Source, type Delivery } from './source.ts'
 import { rejecting, stepOf } from './trial.ts'
 import {
   deletionOf, digestOf, labelOf, marks, warning, type Action, type Collection, type Consumer,
-  type Facts, type Feed, type Plan, type Pod, type Report, type Stored,
+  type DataObject, type Facts, type Feed, type Plan, type Pod, type Report, type Stored,
 } from './types.ts'
 import { blocked, ready, starting, Workload } from './workload.ts'
 
@@ -31,6 +31,7 @@ export function decide (facts: Facts): Plan {
   const bindings = bindingsOf(workloads, sources, facts)
 
   for (const source of sources) {
+    source.hasSecret = sources.some((other) => other.carriesSealedOf(source))
     const own = bindings.filter((binding) => binding.sources.includes(source))
     const feed = newestOf(own.flatMap(({ consumer }) => facts.feeds.get(consumer.id) ?? []))
     if (feed !== undefined) planSource(source, feed, facts, plan)
@@ -54,16 +55,13 @@ export function decide (facts: Facts): Plan {
 }
 
 function sourcesOf ({ objects }: Facts, plan: Plan): Source[] {
-  const annotated = objects.data.filter(({ metadata }) => (
-    metadata.annotations?.[marks.collection] !== undefined))
-  const sources = annotated.map((object) => new Source(object))
+  const isOriginal = ({ metadata }: DataObject): boolean => (
+    metadata.labels?.[marks.trialOf] === undefined)
+  const sources = objects.data.filter(isOriginal).map((object) => new Source(object))
   for (const { object } of sources.filter(({ target }) => target === undefined)) {
-    const message = `${marks.collection} needs a tenant and a collection, such as acme/web/env`
+    const message = `it gets no values without ${marks.collection}: TENANT/COLLECTION. Set this ` +
+      'annotation, or remove all that start with changewell.io/.'
     plan.warnings.push(warning(object, 'InvalidAnnotation', message))
-  }
-  for (const same of groupBy(sources, ({ target }) => JSON.stringify(target)).values()) {
-    const hasSecret = same.some(({ object }) => object.kind === 'Secret')
-    for (const source of same) source.hasSecret = hasSecret
   }
   return sources.filter(({ target }) => target !== undefined)
 }
@@ -124,11 +122,8 @@ function bindingsOf (workloads: Workload[], sources: Source[], { namespace }: Fa
   const bound = new Set(bindings.flatMap((binding) => binding.sources))
   for (const source of sources.filter((each) => !bound.has(each))) {
     const consumer = consumerOf(source.object, source.label, [source])
-    // The pods of a paused workload lack the values, even if the source has them.
-    const isHeld = workloads.some((each) => (
-      each.hasPods && each.sourcesByTenant.flat().includes(source)))
-    const job: Consumer = { ...consumer, id: `${consumer.id}-job`, role: 'job' }
-    bindings.push({ sources: [source], consumer: isHeld ? job : consumer })
+    // No running pod gets the values, so the consumer must not count as one that runs with them.
+    bindings.push({ sources: [source], consumer: { ...consumer, role: 'job' } })
   }
   return bindings
 }
@@ -148,7 +143,10 @@ function planSource (source: Source, feed: Feed, facts: Facts, plan: Plan): void
   const warn = (reason: string, message: string | undefined): void => {
     if (message !== undefined) plan.warnings.push(warning(source.object, reason, message))
   }
-  if (feed.problem !== undefined) warn('CannotRead', `the data stays as it is. ${feed.problem}`)
+  if (feed.problem !== undefined) {
+    warn('CannotRead', `cannot read ${source.origin}, which its annotation names, so the data ` +
+      `stays as it is. ${feed.problem}`)
+  }
   if (!feed.isCurrent) return
 
   const collection = collectionOf(source, feed.committed)
@@ -209,7 +207,7 @@ function planSpare ({ workload, sources, consumer }: Binding, facts: Facts, plan
     return isRefused ? [] : present.filter((name) => name.startsWith(podName))
   }
   if (!isTrying) {
-    spare.report = { ...ready, confirms: true }
+    spare.report = { ...ready, confirms: true, ...!workload.hasProbe && { lacksProbe: true } }
     return []
   }
 

@@ -2,7 +2,7 @@
 import type {
   V1ContainerStateWaiting, V1ContainerStatus, V1PodCondition,
 } from '@kubernetes/client-node'
-import type { Pod } from './types.ts'
+import { marks, type Pod } from './types.ts'
 
 export interface Health {
   /**
@@ -111,7 +111,8 @@ function healthOfUnready (pod: Pod, rules: HealthRules): Health {
   const wasReady = change !== undefined && ageOf(change, rules) < runningMs
   if (wasReady) return { state: ageOf(change, rules) < settleMs ? 'unready' : 'failed', reason }
   if (runningMs < rules.readyTimeoutMs) return { state: 'starting', reason }
-  const timeout = `the pod was not ready within ${rules.readyTimeoutMs / 1000} seconds`
+  const timeout = `the pod was not ready within ${rules.readyTimeoutMs / 1000} seconds ` +
+    `(${marks.readyTimeout})`
   return { state: 'failed', reason: joined(timeout, warning) }
 }
 

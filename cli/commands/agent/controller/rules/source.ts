@@ -32,22 +32,23 @@ export type Delivery = Progress & { collection: Collection | undefined }
 /** These managers stand for no manifest, so they never write a key again. */
 const formerManagers = ['kubectl-create', 'before-first-apply']
 
-export const secretAdvice = 'Give a Secret the same annotation, and give the controller a key.'
+export const secretAdvice =
+  'Give a Secret the same annotation, add it to the pods, and give the controller a key.'
 
 export class Source {
   readonly object: DataObject
   readonly label: string
+  /** The tenant and the collection, as the annotation has them. */
+  readonly origin: string
   /** Undefined if the annotation is invalid. */
   readonly target: Target | undefined
   readonly readers: Reader[] = []
-  /** A Secret has the same collection, and so gets its sealed values. */
+  /** A Secret brings the sealed values of the collection to a reader. */
   hasSecret = false
   /** Undefined while no node confirms the values. */
   delivery: Delivery | undefined
   readonly #data: Data
   readonly #annotations: Record<string, string>
-  /** The tenant and the collection, as the annotation has them. */
-  readonly #origin: string
   /** The keys that the controller has written or shares. */
   readonly #ownKeys: Set<string>
 
@@ -55,8 +56,8 @@ export class Source {
     this.object = object
     this.label = labelOf(object)
     this.#annotations = object.metadata.annotations!
-    this.#origin = this.#annotations[marks.collection]!.trim()
-    this.target = targetOf(this.#origin)
+    this.origin = this.#annotations[marks.collection]?.trim() ?? ''
+    this.target = targetOf(this.origin)
     this.#data = new Map(Object.entries(object.data ?? {}))
     this.#ownKeys = new Set(this.#keysOf((manager) => manager === fieldManager))
   }
@@ -74,6 +75,13 @@ export class Source {
   changeFor (uid: string): string | undefined {
     const readers = this.#annotations[marks.readers]?.split(',') ?? []
     return readers.includes(uid) ? this.#annotations[marks.change] : undefined
+  }
+
+  /** Returns true for a Secret with the collection of the other source, and a reader of it. */
+  carriesSealedOf ({ origin, readers }: Source): boolean {
+    if (this.object.kind !== 'Secret' || this.origin !== origin) return false
+    const readsBoth = ({ uid }: Reader): boolean => this.readers.some((own) => own.uid === uid)
+    return readers.length === 0 || readers.some(readsBoth)
   }
 
   /** Returns the keys that the controller writes. A ConfigMap gets no sealed value. */
@@ -96,7 +104,7 @@ export class Source {
   /** Says why no pod may get these values. */
   faultOf (collection: Collection | undefined): string | undefined {
     if (collection === undefined) {
-      return `the collection ${this.#origin} does not exist, so ${this.label} stays as it is`
+      return `the collection ${this.origin} does not exist, so ${this.label} stays as it is`
     }
     if (this.object.immutable === true) return `${this.label} is immutable. Use a mutable one.`
     const data = this.dataOf(collection)
@@ -125,7 +133,8 @@ export class Source {
       const shared = this.#keysOf((each) => each === manager).filter((key) => asked.has(key))
       if (shared.length === 0) continue
       return `${manager} also sets ${shortList(shared)} in ${this.label}, and the controller ` +
-        'overwrites no other program. Remove these keys from the manifest, or from the object.'
+        'overwrites no other program. Remove these keys from the manifest, or delete them from ' +
+        'the object. The controller then writes them.'
     }
     return undefined
   }
@@ -189,8 +198,8 @@ export class Source {
     }
     const patch = Object.fromEntries(changed.map((key) => [key, data.get(key) ?? null]))
     const message = changed.length === 0
-      ? `the data already has the values of ${this.#origin}`
-      : `wrote the values of ${this.#origin}, which has changed ${shortList(changed)}`
+      ? `the data already has the values of ${this.origin}`
+      : `wrote the values of ${this.origin}, which has changed ${shortList(changed)}`
     return {
       verb: 'patch',
       kind,

@@ -115,9 +115,8 @@ function podOf (trial: Trial, copies: Map<string, Action>): Action & { hash: str
     ...metadataOf(trial, name, labels),
     annotations: { ...annotations, [marks.hash]: hash },
   }
-  const hasProbe = spec.containers.some(({ readinessProbe }) => readinessProbe !== undefined)
   const message = `started the extra pod ${name} with the values of a trial` +
-    (hasProbe ? '' : '. It has no readiness probe, so only a crash shows a bad value.')
+    (workload.hasProbe ? '' : '. Without a readiness probe, only a crash shows a bad value.')
   const notice = workload.notice('TrialStarted', message)
   return { verb: 'create', kind: 'Pod', name, body: { metadata, spec }, notice, hash }
 }

@@ -34,7 +34,7 @@ export type WorkloadObject = V1Deployment & V1StatefulSet & V1DaemonSet & Stored
 export type Pod = V1Pod & Stored
 
 export interface Objects {
-  /** The ConfigMaps and Secrets with the annotation, and the copies for extra pods. */
+  /** The ConfigMaps and Secrets with one of our annotations, and the copies for extra pods. */
   data: DataObject[]
   workloads: WorkloadObject[]
   pods: Pod[]
@@ -94,6 +94,8 @@ export interface Report {
   confirms?: true
   /** Says why it cannot. */
   rejection?: string
+  /** The report omits the readiness, so that a plan warns of the missing probe. */
+  lacksProbe?: true
 }
 
 export interface Consumer {

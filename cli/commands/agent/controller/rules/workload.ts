@@ -53,8 +53,8 @@ export class Workload {
     return this.#wantedPods > 0 && paused !== true && !isManual && !isDeleted
   }
 
-  get hasPods (): boolean {
-    return this.#pods.length > 0
+  get hasProbe (): boolean {
+    return this.template.spec!.containers.some(({ readinessProbe }) => readinessProbe !== undefined)
   }
 
   /** Says why the workload must not have one more pod. */
