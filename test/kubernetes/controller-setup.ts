@@ -111,7 +111,7 @@ export class Setup {
   report (name: string, check: (report: any) => boolean): Promise<void> {
     return waitFor(async () => {
       const { consumers } = await (await fetch(`${this.#url}/tenants/${this.namespace.name}/consumers`)).json() as any
-      return consumers.some((each: any) => each.workload === true && each.name === name && check(each))
+      return consumers.some((each: any) => each.spare !== true && each.name === name && check(each))
     }, `a report of ${name}`)
   }
 
