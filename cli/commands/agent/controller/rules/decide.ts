@@ -4,13 +4,13 @@
  */
 import { shortList } from '../../../../../lib/amounts.ts'
 import { groupBy } from '../../../../../lib/group-by.ts'
-import { ageOf } from './health.ts'
+import { cleanupOf, trialObjectsOf } from './cleanup.ts'
 import { referencesIn } from './references.ts'
 import { secretAdvice, Source, type Delivery } from './source.ts'
 import { rejecting, stepOf } from './trial.ts'
 import {
-  deletionOf, digestOf, labelOf, marks, warning, type Action, type Collection, type Consumer,
-  type DataObject, type Facts, type Feed, type Plan, type Pod, type Report, type Stored,
+  digestOf, labelOf, marks, warning, type Collection, type Consumer, type DataObject, type Facts,
+  type Feed, type Plan, type Pod, type Report, type Stored,
 } from './types.ts'
 import { blocked, ready, starting, Workload } from './workload.ts'
 
@@ -20,9 +20,6 @@ interface Binding {
   sources: Source[]
   consumer: Consumer
 }
-
-/** A kubelet that works has removed a pod this long after its grace period. */
-const stuckMs = 30_000
 
 export function decide (facts: Facts): Plan {
   const plan: Plan = { consumers: [], actions: [], warnings: [] }
@@ -50,7 +47,7 @@ export function decide (facts: Facts): Plan {
     if (report?.readiness.state !== 'unready') continue
     plan.warnings.push(warning(binding.workload!.object, 'Unready', report.readiness.reason!))
   }
-  planCleanup(needed, facts, plan)
+  plan.actions.push(...cleanupOf(needed, facts))
   return plan
 }
 
@@ -219,37 +216,4 @@ function planSpare ({ workload, sources, consumer }: Binding, facts: Facts, plan
   if (rejection !== undefined) plan.warnings.push(warning(object, 'TrialFailed', rejection))
   if (readiness.blocked) plan.warnings.push(warning(object, 'TrialWaits', readiness.reason!))
   return needs
-}
-
-/** Deletes the extra pods that no trial needs, and then their copies. */
-function planCleanup (needed: Set<string>, facts: Facts, plan: Plan): void {
-  const podNames = new Set(facts.objects.pods.map(({ metadata }) => metadata.name))
-  for (const object of trialObjectsOf(facts)) {
-    const { name, labels, deletionTimestamp, deletionGracePeriodSeconds } = object.metadata
-    if (deletionTimestamp !== undefined) {
-      // A dead node never confirms the end of a pod, and the next trial needs its name.
-      const isStuck = ageOf(deletionTimestamp, facts) > stuckMs && deletionGracePeriodSeconds !== 0
-      if (isStuck) plan.actions.push(deletionOf(object, { gracePeriodSeconds: 0 }))
-    } else if (!needed.has(name)) {
-      if (object.kind === 'Pod') plan.actions.push(endOf(object))
-      else if (!podNames.has(labels![marks.trialOf]!)) plan.actions.push(deletionOf(object))
-    }
-  }
-}
-
-function endOf (pod: Pod): Action {
-  const { name, ownerReferences: [owner] = [] } = pod.metadata
-  if (owner === undefined) return deletionOf(pod)
-  const about = { kind: 'Deployment', metadata: owner } as const
-  const message = `deleted the extra pod ${name}`
-  return { ...deletionOf(pod), notice: { about, type: 'Normal', reason: 'TrialEnded', message } }
-}
-
-/** A person can copy an extra pod with its label, but not with its name. */
-function trialObjectsOf ({ objects }: Facts): Array<Stored & Pick<Pod, 'metadata'>> {
-  const pods = objects.pods.filter(({ metadata: { name, labels } }) => (
-    labels?.[marks.trialOf] === name))
-  const copies = objects.data.filter(({ metadata: { labels }, immutable }) => (
-    labels?.[marks.trialOf] !== undefined && immutable === true))
-  return [...pods, ...copies]
 }
