@@ -66,12 +66,10 @@ test('delivers a good value: killed during the rolling update', async (t) => {
 
 test('undoes a bad value: killed during the rolling update', async (t) => {
   const app = await deploy('bad-updating', { annotations: { 'changewell.io/canary': 'false' } })
-  const before = livesOf(app.pods)
   await assertUndone(t, app, 'crash', async () => {
     const [result] = await Promise.all([app.rollOut('FAULT', 'crash'), killAfter(app, () => app.untilUpdating())()])
     return result
   })
-  t.strictSame(livesOf(app.pods), before, 'the pods stay')
 })
 
 test('removes the extra pod of a rollout that has ended while the controller was away', async (t) => {

@@ -27,16 +27,10 @@ const firstPods = livesOf(checkout.pods)
 
 const generation = async (): Promise<number> => (await shop.get(checkout.workload)).metadata.generation
 
-test('brings an existing ConfigMap in without a restart', async (t) => {
+test('brings an existing ConfigMap in without a restart, and catches the mistake in one extra pod', async (t) => {
   await page.run('Catch a mistake 1')
-  await checkout.untilReported()
-  t.strictSame((await checkout.configMap()).data, data)
-  t.equal(await generation(), 1, 'the Deployment stays')
-  t.strictSame(livesOf(checkout.podsEver), firstPods, 'the pods stay')
-})
-
-test('catches the mistake in one extra pod', async (t) => {
   await t.rejects(page.run('Catch a mistake 2'), /has exited with 4:.*unknown time zone Europe\/Berln/s)
+  t.equal(await generation(), 1, 'the Deployment stays')
   await checkout.untilClean()
   t.equal(checkout.extraPodsEver.length, 1)
   t.strictSame((await checkout.configMap()).data, data)

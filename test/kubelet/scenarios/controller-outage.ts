@@ -67,7 +67,6 @@ test('restarts no pod when the cluster returns', async (t) => {
 })
 
 test('has the same results if the leader is killed during the rolling updates', async (t) => {
-  const before = livesOf(noCanary.pods)
   const kill = async (): Promise<void> => {
     await noCanary.untilUpdating()
     await killNode(await leaderOf(store))
@@ -80,5 +79,4 @@ test('has the same results if the leader is killed during the rolling updates', 
     })
   }
   await assertArrives(t, bystander, { during })
-  t.strictSame(livesOf(noCanary.pods), before, 'the pod without the bad value stays')
 })

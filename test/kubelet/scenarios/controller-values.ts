@@ -1,6 +1,7 @@
 /* Good and bad values for Deployments that can have an extra pod. */
 import tap, { test } from 'tap'
 import { matches } from '../../support/matches.ts'
+import { until } from '../support/commands.ts'
 import {
   assertArrives, assertCaught, command, exitCodes, installStore, livesOf, reasons, shortTimeout, Team,
 } from '../support/controller.ts'
@@ -40,6 +41,21 @@ test('gives a bad default of three Deployments to one extra pod', async (t) => {
   t.comment(good.output)
   t.equal(good.status, exitCodes.applied, 'a good default follows')
   for (const app of apps) t.equal((await app.configMap()).data.FAULT, 'harmless')
+})
+
+test('delivers a good default although one of its Deployments is broken', async (t) => {
+  const defaults = `${shop.tenant}/mixed/env`
+  await store.changewell('collections', 'create', defaults, '--parents')
+  await store.changewell('collections', 'share', defaults)
+  const [well, broken] = await Promise.all([shop.deploy('well', { parent: 'mixed' }), shop.deploy('broken', { parent: 'mixed' })])
+  await store.changewell('put', broken.collection, 'FAULT', '--text', 'crash')
+  await until(async () => reasons.crash.test(await shop.warnings('broken')), 'the new pod to fail')
+
+  const { status, output } = await command(store, ['put', defaults, 'LOG', '--text', 'info', '--stages', '5%:3s', '--wait', '2m'])
+  t.comment(output)
+  t.equal(status, exitCodes.applied)
+  t.equal((await well.configMap()).data.LOG, 'info')
+  t.strictSame([well, broken].map((app) => app.extraPodsEver.length), [1, 0])
 })
 
 // Each source meets each size.

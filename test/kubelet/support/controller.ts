@@ -339,7 +339,7 @@ export async function assertCaught (t: Test, app: App, fault: Fault, course: Cou
 export async function assertUndone (
   t: Test, app: App, fault: Fault, write: () => Promise<Result>, status = exitCodes.takenBack
 ): Promise<void> {
-  const { length } = app.pods
+  const [{ length }, earlier] = [app.pods, app.podsEver.map(({ metadata }) => metadata.uid)]
   const result = await write()
   t.comment(result.output)
   matches(t, result, { status, output: reasons[fault] }, 'the command fails with the reason of Kubernetes')
@@ -350,4 +350,9 @@ export async function assertUndone (
   t.equal((await app.configMap()).data.FAULT, 'none', 'the ConfigMap has the earlier value')
   t.strictSame(await app.greetings(), Array(length).fill('hello'), 'all pods respond')
   t.strictSame(app.extraPodsEver, [], 'no extra pod has started')
+  const isNew = ({ metadata }: Pod): boolean => !earlier.includes(metadata.uid)
+  const hashesOf = ({ metadata }: Pod): unknown => metadata.annotations?.['changewell.io/hashes']
+  const withFault = app.podsEver.filter((pod) => isNew(pod) && hashesOf(pod) !== hashesOf(app.pods[0]!))
+  t.equal(withFault.length, 1, 'the rolling update has stopped at its first pod')
+  t.ok(app.pods.every(isNew), 'the undo has replaced all pods')
 }
