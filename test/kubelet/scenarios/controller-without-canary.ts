@@ -36,7 +36,7 @@ test('undoes a bad write without stages for --revert-on-failure', async (t) => {
 
 test('leaves no pod with an undone value, although the old ReplicaSet has started one with it', async (t) => {
   const app = await shop.deploy('evicted')
-  await shop.kubectl('patch', app.workload, '--patch', '{"spec":{"minReadySeconds":600}}')
+  await shop.kubectl('patch', app.workload, '--patch', '{"spec":{"minReadySeconds":300}}')
   const [old] = app.pods
   const [revision] = await Promise.all([store.changewell('put', app.collection, 'GREETING', '--text', 'wrong'), app.untilUpdating()])
   await shop.kubectl('delete', 'pod', old!.metadata.name)
