@@ -99,13 +99,14 @@ t.test('rejects a trial with the reason that Kubernetes gives', async (t) => {
   warnOf(scene, 'Readiness probe failed: statuscode: 503')
   warnOf(scene, 'Readiness probe failed: connection refused', 100)
   t.equal(reportWith(statuses.hanging, scene).rejection,
-    'the pod was not ready within 120 seconds (changewell.io/ready-timeout): Readiness probe failed: statuscode: 503')
+    'Readiness probe failed: statuscode: 503, after 120 seconds (changewell.io/ready-timeout)')
   t.equal(reportWith(statusOf(running(600), false, 31), scene).rejection, 'Readiness probe failed: statuscode: 503')
   matches(t, scene.plan().warnings, [{ about: { kind: 'Deployment' }, reason: 'TrialFailed' }])
 })
 
 t.test('takes one crash for no verdict', async (t) => {
-  const restarted = (seconds: number) => statusOf({ restartCount: 1, ...running(seconds), lastState: { terminated: { exitCode: 1 } } }, true, seconds)
+  const restarted = (seconds: number) => (
+    statusOf({ restartCount: 1, ...running(seconds), lastState: { terminated: { exitCode: 1 } } }, true, seconds))
   matches(t, reportWith(restarted(5)), { readiness: { state: 'starting' }, confirms: undefined, rejection: undefined })
   t.equal(reportWith(restarted(31)).confirms, true)
 })
@@ -115,7 +116,7 @@ t.test('gives a slow program the time that its probes or the annotation declare'
   scene.web.metadata.annotations = { 'changewell.io/ready-timeout': '11m' }
   t.equal(reportWith(statuses.hanging, scene).rejection, undefined)
   scene.web.metadata.annotations = { 'changewell.io/ready-timeout': '11' }
-  t.match(scene.report('spare').rejection, /within 120 seconds/)
+  t.match(scene.report('spare').rejection, /after 120 seconds/)
   matches(t, scene.plan().warnings[0], { reason: 'InvalidAnnotation' })
   scene.web.spec.template.spec.containers[0].startupProbe = { periodSeconds: 10, failureThreshold: 60 }
   scene.settle()

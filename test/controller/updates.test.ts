@@ -30,7 +30,7 @@ t.test('confirms a change when the rolling update has ended', async (t) => {
 t.test('is unready with the reason of Kubernetes if an updated pod fails', async (t) => {
   const scene = changed()
   scene.replacePod(scene.web, 0, statuses.crashing)
-  const reason = 'web-0: the container app has exited with code 1 (Error): unknown zone'
+  const reason = 'the container app has exited with code 1 (Error): unknown zone, in the pod web-0'
   t.strictSame(scene.report('workload'), { readiness: { state: 'unready', reason } })
   matches(t, scene.plan().warnings, [{ about: { kind: 'Deployment' }, message: reason }])
 })
@@ -41,7 +41,7 @@ t.test('does not blame a change for old pods, a short lapse or a pod without roo
   scene.replacePod(scene.web, 0, statuses.blip)
   t.strictSame(scene.report('workload'), { readiness: { state: 'starting', reason: '1 of 3 pods are updated' } })
   scene.replacePod(scene.web, 1, statuses.pending)
-  t.strictSame(scene.report('workload'), { readiness: { state: 'starting', reason: 'web-1: Unschedulable: no memory', blocked: true } })
+  t.strictSame(scene.report('workload'), { readiness: { state: 'starting', reason: 'Unschedulable: no memory, in the pod web-1', blocked: true } })
 })
 
 t.test('names the cause if the Deployment cannot create pods or cannot be patched', async (t) => {

@@ -11,6 +11,7 @@ export interface Health {
    * - `failed`: it crashes, or has not been ready for too long
    */
   state: 'blocked' | 'starting' | 'ready' | 'unready' | 'failed'
+  /** It starts with the words of Kubernetes, because a rollout cuts a long reason. */
   reason: string
 }
 
@@ -111,9 +112,8 @@ function healthOfUnready (pod: Pod, rules: HealthRules): Health {
   const wasReady = change !== undefined && ageOf(change, rules) < runningMs
   if (wasReady) return { state: ageOf(change, rules) < settleMs ? 'unready' : 'failed', reason }
   if (runningMs < rules.readyTimeoutMs) return { state: 'starting', reason }
-  const timeout = `the pod was not ready within ${rules.readyTimeoutMs / 1000} seconds ` +
-    `(${marks.readyTimeout})`
-  return { state: 'failed', reason: joined(timeout, warning) }
+  const seconds = rules.readyTimeoutMs / 1000
+  return { state: 'failed', reason: `${reason}, after ${seconds} seconds (${marks.readyTimeout})` }
 }
 
 function crashText (pod: Pod, container: V1ContainerStatus, rules: HealthRules): string {

@@ -188,7 +188,7 @@ export class Workload {
   #healthsOf (pods: Pod[]): Health[] {
     return pods.filter((pod) => !isTerminating(pod)).map((pod) => {
       const { state, reason } = healthOf(pod, this.rules)
-      return { state, reason: `${pod.metadata.name}: ${reason}` }
+      return { state, reason: `${reason}, in the pod ${pod.metadata.name}` }
     })
   }
 
