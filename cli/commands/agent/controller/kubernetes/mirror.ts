@@ -1,6 +1,7 @@
 /* https://kubernetes.io/docs/reference/using-api/api-concepts/#efficient-detection-of-changes */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { KubernetesObject } from '@kubernetes/client-node'
+import { LineSplitter } from '../../../../../lib/line-splitter.ts'
 import { printWarning } from '../../../../terminal/print-warning.ts'
 import { KubernetesError, type Api, type Kind } from './api.ts'
 
@@ -101,11 +102,9 @@ export class Mirror<Item extends KubernetesObject> {
     if (this.problem !== null) this.#onChange()
     this.problem = null
     this.#retryMs = retryMs
-    let rest = ''
-    for await (const chunk of stream.setEncoding('utf8')) {
-      const lines = (rest + chunk).split('\n')
-      rest = lines.pop()!
-      for (const line of lines) this.#handle(JSON.parse(line))
+    const splitter = new LineSplitter(Infinity)
+    for await (const chunk of stream) {
+      for (const line of splitter.split(chunk)) this.#handle(JSON.parse(line!.toString()))
     }
   }
 

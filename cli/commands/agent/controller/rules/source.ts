@@ -7,7 +7,7 @@ import {
   type DataObject, type Facts, type Value,
 } from './types.ts'
 
-/** As the object has it, and so in Base64 for a Secret. */
+/** The keys and values of an object. A Secret has its values in Base64. */
 export type Data = Map<string, string>
 
 /** A workload that reads a source. */
@@ -17,7 +17,7 @@ export interface Reader {
   requiredKeys: string[]
 }
 
-/** The way from the present data to the committed values. With no field, both are equal. */
+/** The next step towards the committed values. Empty if the object has them. */
 export interface Progress {
   action?: Action
   /** Says why the values cannot be written. */
@@ -26,10 +26,10 @@ export interface Progress {
   obstacle?: string
 }
 
-/** The newest values of a source, and the way to them. */
+/** The newest values of a source, and the next step towards them. */
 export type Delivery = Progress & { collection: Collection | undefined }
 
-/** These managers stand for no manifest, so they never write a key again. */
+/** These field managers have no manifest, so they never write a key again. */
 const formerManagers = ['kubectl-create', 'before-first-apply']
 
 export const secretAdvice =
@@ -169,7 +169,7 @@ export class Source {
 
   /**
    * Shares the keys that already have their values. They then stay when server-side apply removes
-   * them from a manifest. A patch makes no owner of a field that it does not change.
+   * them from a manifest. A patch would not do, because it owns only the fields that it changes.
    */
   #claimOf (data: Data): Action | undefined {
     const isNew = ([key, text]: [string, string]): boolean => (
