@@ -2,7 +2,7 @@
 import { createServer, IncomingMessage, ServerResponse } from 'node:http'
 import { Socket, type Server } from 'node:net'
 import { PassThrough, type Duplex } from 'node:stream'
-import { Server as TlsServer, TLSSocket } from 'node:tls'
+import { Server as TlsServer, TLSSocket, type SecureContext } from 'node:tls'
 
 interface PrivateSocket extends Socket {
   parser?: { incoming?: IncomingMessage | null } | null
@@ -11,11 +11,16 @@ interface PrivateSocket extends Socket {
   _parent?: Socket | null
 }
 
+interface PrivateTlsServer extends TlsServer {
+  _sharedCreds?: SecureContext | undefined
+}
+
 /** Without this option, a probe would load all root certificates. */
 const noRoots = { ca: [] }
 
 const tlsProbes = {
   'ordering of TLS handshakes': () => new TlsServer(noRoots).listenerCount('connection') === 1,
+  'TLS handshakes without session tickets': () => '_sharedCreds' in new TlsServer(noRoots),
   'pacing of running TLS handshakes': () => probeTls(canSetReading),
   'logging of addresses after failed TLS handshakes': () => probeTls((socket) => socket._parent instanceof Socket),
 }
@@ -23,6 +28,7 @@ const tlsProbes = {
 /** For each feature, a test of the parts that it needs. The tests use no network. */
 const probes = {
   'fast path and pacing of pipelined requests': canInterceptInput,
+  WebSockets: canInterceptInput,
   'pacing of closing connections': () => [Socket.prototype._final, Socket.prototype._destroy].every(Boolean),
   ...tlsProbes,
   'responses to malformed requests on used connections' (socket: PrivateSocket) {
@@ -89,6 +95,15 @@ export function interceptInput (socket: Socket, receive: Parse): Parse {
   return parse
 }
 
+export function canReplaceParser (): boolean {
+  return supports('WebSockets')
+}
+
+/** Without these listeners for `data`, the HTTP parser gets nothing more from the connection. */
+export function listenersOfParser (socket: Socket): Parse[] {
+  return socket.listeners('data') as Parse[]
+}
+
 /** After a CONNECT request or the end of the connection, Node.js gives the parser to another connection. */
 export function hasParser (socket: PrivateSocket): boolean {
   return !socket.destroyed && socket.parser != null
@@ -118,12 +133,23 @@ function canSetReading ({ _handle: handle }: PrivateSocket): boolean {
   return handle?.readStart !== undefined && handle.readStop !== undefined
 }
 
-/** Removes and returns the listener that puts a TLS socket on top of a TCP socket. Null if that is not possible. */
-export function takeTlsStarter (server: TlsServer): ((socket: Socket) => void) | null {
+/** Puts a TLS socket on top of a TCP socket. `context` replaces that of the server. */
+export type StartTls = (socket: Socket, context?: SecureContext) => void
+
+/** Stops the server from starting handshakes itself. Null if that is not possible. */
+export function takeTlsStarter (server: PrivateTlsServer): StartTls | null {
   if (!supports('ordering of TLS handshakes')) return null
   const start = server.listeners('connection')[0] as (socket: Socket) => void
   server.off('connection', start)
-  return start.bind(server)
+  return (socket, context) => {
+    const usual = server._sharedCreds
+    server._sharedCreds = context ?? usual
+    try {
+      start.call(server, socket)
+    } finally {
+      server._sharedCreds = usual
+    }
+  }
 }
 
 /** Lets `schedule` decide when each connection of a server closes. */

@@ -25,7 +25,7 @@ export class PendingHandshakes {
     const key = keyOf(socket)
     // The client has reset its connection, or an earlier one with the same addresses.
     this.#abort(key)
-    if (this.#all.size >= this.#limits.max) this.#abort(this.#all.keys().next().value!)
+    if (this.#all.size >= this.#limits.max) this.abortOldest()
     const timer = setTimeout(() => socket.destroy(), this.#limits.timeoutMs).unref()
     this.#all.set(key, { socket, timer })
     socket.once('close', () => { if (this.#all.get(key)?.socket === socket) this.#remove(key) })
@@ -39,6 +39,13 @@ export class PendingHandshakes {
   /** @param socket an open TCP socket, or the TLS socket on top of it, which has the same addresses */
   delete (socket: Socket): void {
     this.#remove(keyOf(socket))
+  }
+
+  /** Returns false if there is none. */
+  abortOldest (): boolean {
+    const key = this.#all.keys().next().value
+    if (key !== undefined) this.#abort(key)
+    return key !== undefined
   }
 
   abortAll (): void {

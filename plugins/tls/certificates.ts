@@ -72,6 +72,12 @@ export function subjectOf ({ subject }: X509Certificate): string {
 
 /** Returns the common name, or null if the subject has no common name or several. */
 export function commonNameOf (certificate: X509Certificate): string | null {
+  const { subject = '' } = certificate
+  // The legacy object costs a tenth of a handshake. Only escapes and attributes with several values need it.
+  if (!/[\\+#]/.test(subject)) {
+    const names = subject.split('\n').filter((line) => line.startsWith('CN='))
+    return names.length === 1 && names[0] !== 'CN=' ? names[0]!.slice('CN='.length) : null
+  }
   const { CN } = certificate.toLegacyObject().subject as { CN?: string | string[] }
   return typeof CN === 'string' && CN !== '' ? CN : null
 }

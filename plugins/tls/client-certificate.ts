@@ -10,8 +10,6 @@ export interface ClientCertificate {
   commonName: string | null
   /** With their types: `DNS:web.example`. */
   altNames: string[]
-  /** SHA-256, as hex digits with colons. */
-  fingerprint: string
 }
 
 /**
@@ -70,7 +68,6 @@ function readCertificate (socket: unknown): HandshakeResult {
       subject: subjectOf(x509),
       commonName: commonNameOf(x509),
       altNames: altNamesOf(x509),
-      fingerprint: x509.fingerprint256,
     },
     fault: null,
   }

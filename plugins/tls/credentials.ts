@@ -1,5 +1,7 @@
 import { constants, type X509Certificate } from 'node:crypto'
-import type { SecureContextOptions, SecureVersion, Server } from 'node:tls'
+import {
+  createSecureContext, type SecureContext, type SecureContextOptions, type SecureVersion, type Server,
+} from 'node:tls'
 import { FileChanges } from '../../lib/disk/file-changes.ts'
 import { loadBundle, type Bundle, type BundleFiles } from './bundle.ts'
 import type { ReplicaQueue } from '../connections/replica-queue.ts'
@@ -51,6 +53,7 @@ export class Credentials {
   readonly #servers = new Set<Server>()
   readonly #listeners = new Set<() => void>()
   #bundle: Bundle | null = null
+  #withoutTickets: SecureContext | null = null
   readonly #changes = new FileChanges()
 
   constructor ({ use, files, minVersion }: CredentialsOptions) {
@@ -107,8 +110,21 @@ export class Credentials {
     this.#servers.add(server)
     server.once('close', () => this.#servers.delete(server))
     server.on('tlsClientError', () => { this.failedHandshakes++ })
-    const limits = { max: Math.max(handshakesMin, handshakesMax), timeoutMs: handshakeTimeoutMs }
-    return scheduleHandshakes(server, limits, replicas)
+    return scheduleHandshakes(server, {
+      max: Math.max(handshakesMin, handshakesMax),
+      timeoutMs: handshakeTimeoutMs,
+      replicas,
+      withoutTickets: () => this.#contextWithoutTickets(),
+    })
+  }
+
+  /** OpenSSL decodes the certificate of the client again for each ticket, which is a third of a handshake. */
+  #contextWithoutTickets (): SecureContext {
+    if (this.#withoutTickets !== null) return this.#withoutTickets
+    const options = this.contextOptions
+    const secureOptions = options.secureOptions! | constants.SSL_OP_NO_TICKET
+    this.#withoutTickets = createSecureContext({ ...options, secureOptions, sessionIdContext: this.use })
+    return this.#withoutTickets
   }
 
   /** Calls the listener after each change of the credentials. */
@@ -128,6 +144,7 @@ export class Credentials {
     const isSame = previous?.cert === bundle.cert && previous.key === bundle.key && previous.ca === bundle.ca
     if (isSame) return { result: 'unchanged' }
     this.#bundle = bundle
+    this.#withoutTickets = null
     for (const server of this.#servers) server.setSecureContext(this.contextOptions)
     for (const listener of this.#listeners) listener()
     return { result: 'loaded' }

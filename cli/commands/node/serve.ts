@@ -116,7 +116,8 @@ async function listen (app: FastifyInstance, config: Config, { logger, output }:
   const host = await listenAddress(config.host)
   const peerHost = await listenAddress(config.peerHost).catch(ofPeers)
   const { port: peerPort } = splitAddress(await app.raft.listen(peerHost, config.peerPort).catch(ofPeers))
-  const url = await app.listen({ host, port: config.port, listenTextResolver })
+  // The system drops the connections that overflow the backlog, and their clients repeat them at growing intervals.
+  const url = await app.listen({ host, port: config.port, backlog: config.connectionsMax, listenTextResolver })
   const listeners = await openOptionalListeners(app, config, host)
   const { port } = app.server.address() as AddressInfo
   // Joining can take a long time. The node serves requests and reports its state during that time.
