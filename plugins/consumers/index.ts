@@ -52,7 +52,9 @@ async function consumers (app: FastifyInstance): Promise<void> {
   const members = (): Map<string, string> => new Map(raft.members.map(({ id, name }) => [id, name ?? '']))
   const isMember = (node: string): boolean => node === nodeId() || raft.members.some(({ id }) => id === node)
   const reports = new Reports(config.consumersMax)
-  const rosters = new Rosters(() => config.consumersMax * (raft.members.length + 3), now, isMember)
+  // Each sighting asks for the limit, and the list of members is expensive.
+  let memberCount = raft.members.length
+  const rosters = new Rosters(() => config.consumersMax * (memberCount + 3), now, isMember)
   rosters.onForget.push((sighting) => { if (isReporting(sighting)) reports.markIncomplete(sighting.report!) })
   const file = new RosterFile(config.dataDir, rosters, now)
   const lacksPast = !await file.load(database.clusterId) && database.revision > 0
@@ -69,9 +71,10 @@ async function consumers (app: FastifyInstance): Promise<void> {
 
   let ticks = 0
   const stopTicks = repeat(tickMs, async () => {
+    memberCount = raft.members.length
     if (++ticks % sweepTicks === 0) exchange.recorder.sweep()
     if (ticks % pruneTicks === 0) rosters.prune()
-    const isDue = ticks % (sweepTicks * Math.ceil(raft.members.length / membersPerSecond)) === 0
+    const isDue = ticks % (sweepTicks * Math.ceil(memberCount / membersPerSecond)) === 0
     // A member that dies before its first answer would make all lists incomplete.
     const asked = isDue ? sources() : sources().filter((id) => !rosters.all.some(({ node }) => node === id))
     if (asked.length > 0) await exchange.census(0, 'rosters', asked)
