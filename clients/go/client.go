@@ -29,6 +29,7 @@ const (
 	retryAfterMax        = 5 * time.Minute
 	documentBytesMax     = 1 << 20
 	clusterHeader        = "Changewell-Cluster-Id"
+	heartbeatHeader      = "Changewell-Heartbeat-Seconds"
 )
 
 // client sends all requests to the same node, until the follower moves on.
@@ -40,8 +41,8 @@ type client struct {
 	consumerID string
 	// isReconnecting is true after a pause of the follower, unless the program waits for its first copy.
 	isReconnecting atomic.Bool
-	// reports keeps a connection, because all replicas report at once after a write.
-	// Only the reporter uses it.
+	// reports keeps a connection while the stream is not a WebSocket, because all replicas report at once
+	// after a write. Only the reporter uses it.
 	reports connection
 	// reads saves TLS handshakes within one attempt of the follower.
 	reads connection
@@ -130,6 +131,9 @@ func (c *client) send(
 		defer response.Body.Close()
 		return nil, errorOf(response)
 	}
+	if s := socketOf(response.Body); s != nil {
+		s.token = token
+	}
 	return response, nil
 }
 
@@ -180,12 +184,15 @@ func (c *client) exchange(kept *connection, request *http.Request) (*http.Respon
 		TLSHandshakeDone:  func(tls.ConnectionState, error) { restart(headersTimeout) },
 	})))
 	isAnswered.Store(true)
+	if err == nil && response.StatusCode == http.StatusSwitchingProtocols {
+		err = openSocket(ctx, response)
+	}
 	if err != nil {
 		cancel(nil)
 		return nil, err
 	}
-	heartbeat := cmp.Or(secondsIn(response, "Changewell-Heartbeat-Seconds"), heartbeatDefault)
-	response.Body = &watchedBody{response.Body, timer, heartbeat + heartbeatGrace, cancel}
+	heartbeat := cmp.Or(secondsIn(response, heartbeatHeader), heartbeatDefault)
+	response.Body = &watchedBody{response.Body, timer, heartbeat + heartbeatGrace, ctx, cancel}
 	return response, nil
 }
 
@@ -193,13 +200,9 @@ func (c *client) exchange(kept *connection, request *http.Request) (*http.Respon
 type connection struct {
 	transport      *http.Transport
 	isReconnecting bool
-	borrowed       *http.Transport // replaces transport for one request
 }
 
 func (c *connection) open(options *Options, isReconnecting bool) (_ *http.Transport, err error) {
-	if c.borrowed != nil {
-		return c.borrowed, nil
-	}
 	if c.transport == nil || c.isReconnecting != isReconnecting {
 		c.close()
 		c.isReconnecting = isReconnecting
@@ -220,13 +223,25 @@ type watchedBody struct {
 	body    io.ReadCloser
 	timer   *time.Timer
 	silence time.Duration
+	ctx     context.Context
 	cancel  context.CancelCauseFunc
+}
+
+// socketOf returns nil unless the body of a response is a WebSocket.
+func socketOf(body io.ReadCloser) *socket {
+	s, _ := body.(*watchedBody).body.(*socket)
+	return s
 }
 
 func (w *watchedBody) Read(buffer []byte) (int, error) {
 	w.timer.Reset(w.silence)
 	defer w.timer.Stop()
-	return w.body.Read(buffer)
+	count, err := w.body.Read(buffer)
+	if err != nil && err != io.EOF {
+		// A WebSocket only reports that it was closed.
+		err = cmp.Or(context.Cause(w.ctx), err)
+	}
+	return count, err
 }
 
 func (w *watchedBody) Close() error {

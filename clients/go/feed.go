@@ -34,6 +34,7 @@ type feed struct {
 	trial          trial // the last trial of this stream
 	earlierTrial   trial // the trial of the last progress, which can be that of an earlier stream
 	trialLinesLeft int
+	onAnswer       func(answer) // gets the answers to the reports on a WebSocket
 }
 
 type feedLine struct {
@@ -41,6 +42,7 @@ type feedLine struct {
 	Revision, ValueRevision, TTLSeconds int64
 	Timestamp, ExpiresAt                time.Time
 	Problem                             *problemDocument
+	Report                              *answer
 	Progress                            *struct {
 		LastRevision int64
 		AtEnd        bool
@@ -59,7 +61,7 @@ func newFeed(body io.Reader, base *Snapshot, earlierTrial trial) *feed {
 	lines.Buffer(nil, lineBytesMax)
 	// An incomplete last line is not a line.
 	lines.Split(func(data []byte, _ bool) (int, []byte, error) { return bufio.ScanLines(data, false) })
-	return &feed{lines: lines, draft: newDraft(base), earlierTrial: earlierTrial}
+	return &feed{lines: lines, draft: newDraft(base), earlierTrial: earlierTrial, onAnswer: func(answer) {}}
 }
 
 // next reads up to the next complete state. The end of the stream is an error.
@@ -70,6 +72,8 @@ func (f *feed) next() (progress, error) {
 		switch {
 		case !isValid, f.trialLinesLeft > 0 && (line.Progress != nil || line.Trial != nil):
 			return result, errorf("INVALID_RESPONSE", "A line of the feed is damaged")
+		case line.Report != nil:
+			f.onAnswer(*line.Report)
 		case line.Problem != nil:
 			return result, line.Problem.toError()
 		case line.Trial != nil:
@@ -125,5 +129,5 @@ func parseLine(text []byte) (line feedLine, isValid bool) {
 	if !isComplete || json.Unmarshal(append(bytes.Clone(head), '}'), &line) != nil {
 		return line, false
 	}
-	return line, line.Revision > 0 || line.Progress != nil || line.Problem != nil || line.Trial != nil
+	return line, line.Revision > 0 || line.Progress != nil || line.Problem != nil || line.Trial != nil || line.Report != nil
 }

@@ -15,6 +15,7 @@ const (
 	deniedRetryMax = 5 * time.Minute // a denial usually remains until an administrator acts
 	moveTimeout    = time.Second     // changes wait in the old stream for this time
 	learnTimeout   = 5 * time.Second // the stream waits for the request for the members
+	socketTimeout  = 5 * time.Second // a proxy may ignore the request for a WebSocket; reports wait for this time
 	// A firewall can drop all packets to a learnt address, so it gets only the limit of a pause, or this time.
 	learntConnectMin = 2 * time.Second
 	// On a learnt address, the replica tries to return to a configured URL. The interval doubles.
@@ -161,18 +162,17 @@ func (f *follower) connect(ctx context.Context) error {
 }
 
 func (f *follower) follow(ctx context.Context, base Snapshot) error {
-	end, err := f.catchUp(ctx, base)
+	end, hasSockets, err := f.catchUp(ctx, base)
 	if err != nil {
 		return err
 	}
-	f.learnMembers(ctx)
-	stream, err := f.openHistory(ctx, f.client.nodes.current(), end.snapshot, "able")
+	stream, err := f.arrive(ctx, end, hasSockets)
 	if err != nil {
 		return err
 	}
-	defer func() { stream.Close() }()
+	defer func() { f.closeStream(stream) }()
 	interval, triedAt := returnIntervalMin, time.Now()
-	for changes := newFeed(stream, end.snapshot, end.trial); ; {
+	for changes := f.feedOf(stream, end); ; {
 		next, err := changes.next()
 		if err != nil {
 			return err
@@ -188,9 +188,10 @@ func (f *follower) follow(ctx context.Context, base Snapshot) error {
 		if next.move == "" {
 			continue
 		}
-		if moved := f.move(ctx, next); moved != nil {
-			stream.Close()
-			stream, changes = moved, newFeed(moved, next.snapshot, next.trial)
+		if moved := f.move(ctx, next, stream.socket != nil); moved != nil {
+			f.closeStream(stream)
+			f.replica.reporter.useSocket(moved)
+			stream, changes = moved, f.feedOf(moved, next)
 			f.replica.reporter.restart()
 		} else if isReturnDue && !f.hasWarnedOfURLs && ctx.Err() == nil {
 			f.hasWarnedOfURLs = true
@@ -198,6 +199,42 @@ func (f *follower) follow(ctx context.Context, base Snapshot) error {
 				"If the nodes were replaced, update the URLs before the next start.", "member", f.client.nodes.current().base)
 		}
 	}
+}
+
+// arrive makes the replica current with the end of its catch-up, and opens the stream on the same connection.
+func (f *follower) arrive(ctx context.Context, end progress, hasSockets bool) (*stream, error) {
+	node := f.client.nodes.current()
+	if !hasSockets {
+		f.replica.advance(end)
+		f.learnMembers(ctx)
+		return f.openHistory(ctx, node, end.snapshot, "able", false)
+	}
+	// The first report would otherwise open a second connection.
+	release := f.replica.reporter.hold()
+	f.replica.advance(end)
+	opened, err := within(ctx, socketTimeout, func(ctx context.Context) (*stream, error) {
+		return f.openHistory(ctx, node, end.snapshot, "able", true)
+	})
+	if err == nil {
+		f.replica.reporter.useSocket(opened)
+	}
+	release()
+	if err != nil {
+		// Some proxies refuse an upgrade instead of ignoring it.
+		return f.openHistory(ctx, node, end.snapshot, "able", false)
+	}
+	return opened, nil
+}
+
+func (f *follower) feedOf(body *stream, start progress) *feed {
+	changes := newFeed(body, start.snapshot, start.trial)
+	changes.onAnswer = f.replica.reporter.onAnswer
+	return changes
+}
+
+func (f *follower) closeStream(ended *stream) {
+	f.replica.reporter.useSocket(nil)
+	ended.close()
 }
 
 // learnMembers is for nodes up to 0.4.0, which do not send the members in their streams.
@@ -219,44 +256,39 @@ func (f *follower) learnMembers(ctx context.Context) {
 }
 
 // move opens a stream that continues at a state on another node. It returns nil if the replica must stay.
-func (f *follower) move(ctx context.Context, at progress) io.ReadCloser {
+func (f *follower) move(ctx context.Context, at progress, asSocket bool) *stream {
 	// Behind a load balancer, only a new connection can reach another node.
 	f.client.reads.close()
 	node := f.client.nodes.other()
-	ctx, cancel := context.WithCancel(ctx)
-	timer := time.AfterFunc(moveTimeout, cancel)
-	stream, err := f.openHistory(ctx, node, at.snapshot, at.move)
-	if !timer.Stop() || err != nil {
-		cancel()
+	moved, err := within(ctx, moveTimeout, func(ctx context.Context) (*stream, error) {
+		return f.openHistory(ctx, node, at.snapshot, at.move, asSocket)
+	})
+	if err != nil {
 		f.client.reads.close()
 		return nil
 	}
 	f.client.nodes.use(node)
-	return cancelingBody{stream, cancel}
+	return moved
 }
 
-type cancelingBody struct {
-	io.ReadCloser
-	cancel context.CancelFunc
-}
-
-func (b cancelingBody) Close() error {
-	defer b.cancel()
-	return b.ReadCloser.Close()
-}
-
-func (f *follower) openHistory(ctx context.Context, node address, head *Snapshot, move string) (io.ReadCloser, error) {
+func (f *follower) openHistory(
+	ctx context.Context, node address, head *Snapshot, move string, asSocket bool,
+) (*stream, error) {
 	path := fmt.Sprintf("/changes?tenant=%s&since=%d", head.origin.tenantID, head.revision)
-	response, err := f.open(ctx, node, path, http.Header{"Changewell-Move": {move}}, head.origin.clusterID)
+	header := http.Header{"Changewell-Move": {move}}
+	if asSocket {
+		askForSocket(header)
+	}
+	response, err := f.open(ctx, node, path, header, head.origin.clusterID)
 	if err != nil {
 		return nil, err
 	}
-	return response.Body, nil
+	return newStream(response.Body, head.origin.tenantID), nil
 }
 
 // load reads the feed of the tenant, which is complete even if old history was deleted.
 // Only its end is a consistent state.
-func (f *follower) load(ctx context.Context, base Snapshot) (end progress, isComplete bool, err error) {
+func (f *follower) load(ctx context.Context, base Snapshot) (end progress, hasSockets bool, err error) {
 	path := fmt.Sprintf("/tenants/%s/changes?since=%d", base.origin.tenantID, base.revision)
 	response, err := f.open(ctx, f.client.nodes.current(), path, http.Header{"Prefer": {"until-end"}}, base.origin.clusterID)
 	if err != nil {
@@ -272,36 +304,29 @@ func (f *follower) load(ctx context.Context, base Snapshot) (end progress, isCom
 			return end, false, err
 		}
 	}
-	isComplete = response.Header.Get("Preference-Applied") == "until-end"
-	if isComplete {
+	if response.Header.Get("Preference-Applied") == "until-end" {
 		// The next request can use the connection of a complete response.
 		_, _ = io.CopyN(io.Discard, response.Body, 1)
 	}
-	return end, isComplete, nil
+	return end, response.Header.Get("Changewell-WebSocket") == "true", nil
 }
 
-// catchUp makes the replica current.
-func (f *follower) catchUp(ctx context.Context, base Snapshot) (*progress, error) {
+// catchUp returns the first state of a connection.
+func (f *follower) catchUp(ctx context.Context, base Snapshot) (end progress, hasSockets bool, err error) {
 	known := f.replica.Snapshot()
-	end, isComplete, err := f.load(ctx, base)
-	if err != nil {
-		return nil, err
+	if end, hasSockets, err = f.load(ctx, base); err != nil {
+		return end, false, err
 	}
 	// A node that is behind must not replace a newer copy. Only a restore can lower the revision.
 	isSameHistory := f.reloadCode != "REVISION_LOST" && sameCluster(known.origin.clusterID, end.snapshot.origin.clusterID)
 	if isSameHistory && end.snapshot.revision < known.revision {
 		const format = "The node is at revision %d, but the copy is at revision %d"
-		return nil, errorf("REVISION_AHEAD", format, end.snapshot.revision, known.revision)
+		return end, false, errorf("REVISION_AHEAD", format, end.snapshot.revision, known.revision)
 	}
 	f.reloadCode, f.failedAt, f.hasConnected, f.awaitsLeader = "", time.Time{}, true, false
 	f.client.nodes.arrive(end.snapshot.origin.clusterID)
 	end.isFirst, end.isReload = true, base.revision == 0
-	if isComplete && !f.options.Consumer.Disabled {
-		f.replica.reporter.lend(ctx, f.client.reads.transport, func() { f.replica.advance(end) })
-	} else {
-		f.replica.advance(end)
-	}
-	return &end, nil
+	return end, hasSockets, nil
 }
 
 // open starts a stream, unless the node belongs to another cluster.

@@ -111,7 +111,8 @@ func Open(ctx context.Context, options Options) (*Replica, error) {
 
 	var running context.Context
 	running, r.stop = context.WithCancel(context.Background())
-	go follower.run(running)
+	// The last report can use the WebSocket of the follower.
+	go follower.run(r.reporter.requests)
 	problem := r.waitForData(ctx, loadErr)
 	go r.reporter.run(running, r.nextReport)
 	if problem != nil {

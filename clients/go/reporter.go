@@ -3,7 +3,6 @@ package changewell
 import (
 	"context"
 	"encoding/json"
-	"net/http"
 	"sync/atomic"
 	"time"
 )
@@ -13,7 +12,6 @@ const (
 	unsupportedPause  = 10 * time.Minute // a node without the route may be upgraded later
 	stopReportTimeout = 500 * time.Millisecond
 	failReportTimeout = 3 * time.Second // a writer may be waiting for this report
-	loanTimeout       = 3 * time.Second // if a node is busy, another connection would take even longer
 )
 
 // signal wakes one goroutine, and combines the calls that arrive while it is busy.
@@ -41,24 +39,35 @@ type reporter struct {
 	client        *client
 	due           signal
 	restarted     signal // ends the pause after a report
+	rescheduled   signal // the node has sent an interval
+	goodbye       chan answer
 	cancelReport  atomic.Pointer[context.CancelFunc]
-	loan          atomic.Pointer[loan]
+	held          atomic.Pointer[signal] // closed when reports can start
+	outlet        atomic.Pointer[outlet] // nil without a WebSocket
 	done          chan struct{}
 	requests      context.Context // outlasts the replica, for the last report
 	abort         context.CancelFunc
-	interval      time.Duration
+	intervalNanos atomic.Int64
 	isUnsupported bool
 }
 
-// loan is the idle connection of the follower, between its catch-up and its stream.
-type loan struct {
-	transport *http.Transport
-	returned  signal
+// outlet is a WebSocket that takes the reports for one tenant.
+type outlet struct {
+	*stream
+	ended signal // closed with the stream
+}
+
+// answer is the response to a report. On a WebSocket, most reports have none.
+type answer struct {
+	ReportSeconds float64
+	Stopped       bool
+	Problem       *problemDocument
 }
 
 func newReporter(client *client) *reporter {
-	r := &reporter{client: client, due: make(signal, 1), done: make(chan struct{}), interval: 30 * time.Second}
-	r.restarted = make(signal, 1)
+	r := &reporter{client: client, due: make(signal, 1), done: make(chan struct{}), goodbye: make(chan answer, 1)}
+	r.restarted, r.rescheduled = make(signal, 1), make(signal, 1)
+	r.intervalNanos.Store(int64(30 * time.Second))
 	r.requests, r.abort = context.WithCancel(context.Background())
 	return r
 }
@@ -72,21 +81,64 @@ func (r *reporter) restart() {
 	r.due.raise()
 }
 
-// lend waits until the report that causeReport causes has used a connection. A replica thus returns with one
-// handshake. The second one follows with the next report.
-func (r *reporter) lend(ctx context.Context, transport *http.Transport, causeReport func()) {
-	offer := &loan{transport, make(signal, 1)}
-	r.loan.Store(offer)
-	defer r.loan.Store(nil)
-	causeReport()
-	offer.returned.wait(ctx, loanTimeout)
+// hold delays all reports until the call of release.
+func (r *reporter) hold() (release func()) {
+	held := make(signal)
+	r.held.Store(&held)
+	return func() { close(held) }
+}
+
+// useSocket sends later reports on a stream if it is a WebSocket, and otherwise as requests.
+func (r *reporter) useSocket(current *stream) {
+	var next *outlet
+	if current != nil && current.socket != nil {
+		next = &outlet{current, make(signal)}
+	}
+	if earlier := r.outlet.Swap(next); earlier != nil {
+		close(earlier.ended)
+	}
+}
+
+// onAnswer must not block, because the follower calls it.
+func (r *reporter) onAnswer(received answer) {
+	r.setInterval(received)
+	r.rescheduled.raise()
+	if received.Stopped {
+		select {
+		case r.goodbye <- received:
+		default:
+		}
+	}
+}
+
+func (r *reporter) setInterval(received answer) {
+	if received.ReportSeconds > 0 {
+		r.intervalNanos.Store(int64(min(received.ReportSeconds, 3600) * float64(time.Second)))
+	}
+}
+
+func (r *reporter) interval() time.Duration { return time.Duration(r.intervalNanos.Load()) }
+
+// waitUntilDue returns false if the context has ended.
+func (r *reporter) waitUntilDue(ctx context.Context) bool {
+	select {
+	case <-r.rescheduled:
+		return r.waitUntilDue(ctx)
+	case <-r.due:
+	case <-ctx.Done():
+	case <-time.After(r.untilPeriodic()):
+	}
+	if held := r.held.Load(); held != nil {
+		held.wait(ctx, socketTimeout)
+	}
+	return ctx.Err() == nil
 }
 
 // run calls next for each report. Its result is nil while no node is connected.
 func (r *reporter) run(ctx context.Context, next func() *report) {
 	defer close(r.done)
 	defer r.client.reports.close()
-	for failures := 0; r.due.wait(ctx, r.untilPeriodic()); {
+	for failures := 0; r.waitUntilDue(ctx); {
 		select {
 		case <-r.restarted:
 			failures = 0
@@ -100,12 +152,12 @@ func (r *reporter) run(ctx context.Context, next func() *report) {
 		pause := reportGap
 		request, cancel := context.WithCancel(r.requests)
 		r.cancelReport.Store(&cancel)
-		err := r.sendOnLoan(request, current)
+		err := r.send(request, current)
 		cancel()
 		if err == nil {
 			failures = 0
 		} else {
-			pause = max(problemOf(err).retryAfter, backoff(failures, min(r.interval, retryMax)))
+			pause = max(problemOf(err).retryAfter, backoff(failures, min(r.interval(), retryMax)))
 			failures++
 			r.due.raise()
 		}
@@ -143,22 +195,17 @@ func (r *reporter) finish(last *report, hasFailed bool) {
 	}
 }
 
-func (r *reporter) sendOnLoan(ctx context.Context, current *report) error {
-	if offer := r.loan.Swap(nil); offer != nil {
-		r.client.reports.borrowed = offer.transport
-		defer offer.returned.raise()
-		defer func() { r.client.reports.borrowed = nil }()
-	}
-	return r.send(ctx, current)
-}
-
 func (r *reporter) send(ctx context.Context, current *report) error {
 	body, err := json.Marshal(current)
 	if err != nil {
 		return err
 	}
-	var answer struct{ ReportSeconds float64 }
-	err = r.client.call(ctx, "/tenants/"+current.tenantID+"/consumers", body, &answer)
+	if r.sendOnSocket(ctx, current, body) {
+		r.isUnsupported = false
+		return nil
+	}
+	var received answer
+	err = r.client.call(ctx, "/tenants/"+current.tenantID+"/consumers", body, &received)
 	hasNewFields := current.Readiness != nil || current.Job
 	if err != nil && problemOf(err).status == 400 && hasNewFields {
 		// Nodes up to 0.4.0 refuse these fields. The next report can reach a newer node.
@@ -170,13 +217,30 @@ func (r *reporter) send(ctx context.Context, current *report) error {
 		r.client.reports.close()
 	}
 	r.isUnsupported = err != nil && (hasCode(err, "ROUTE_NOT_FOUND") || problemOf(err).status == 405)
-	if answer.ReportSeconds > 0 {
-		r.interval = time.Duration(min(answer.ReportSeconds, 3600) * float64(time.Second))
-	}
+	r.setInterval(received)
 	return err
+}
+
+// sendOnSocket returns false if the report needs a request. Only a goodbye waits for its answer.
+func (r *reporter) sendOnSocket(ctx context.Context, current *report, body []byte) bool {
+	to := r.outlet.Load()
+	// With a new token, the consumer stays listed when the token of its stream is revoked.
+	if to == nil || to.tenantID != current.tenantID || r.client.token.differsFrom(to.socket.token) {
+		return false
+	}
+	if err := to.socket.send(opText, body); err != nil || !current.Stopped {
+		return err == nil
+	}
+	select {
+	case received := <-r.goodbye:
+		return received.Problem == nil
+	case <-to.ended:
+	case <-ctx.Done():
+	}
+	return false
 }
 
 // untilPeriodic ends at a full second, because reports that arrive together cost a node less.
 func (r *reporter) untilPeriodic() time.Duration {
-	return r.interval - time.Duration(time.Now().Nanosecond())
+	return r.interval() - time.Duration(time.Now().Nanosecond())
 }
