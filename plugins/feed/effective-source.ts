@@ -47,6 +47,7 @@ const runningReads = new WeakMap<Tail, Map<string, Promise<Page>>>()
  */
 export class EffectiveSource implements Source {
   readonly selection: string
+  readonly path: readonly number[]
   readonly isDerived = true
   readonly #database: CachedDatabase
   readonly #tail: Tail
@@ -63,6 +64,7 @@ export class EffectiveSource implements Source {
     this.#tail = tail
     this.#query = query
     this.#limits = limits
+    this.path = query.path
     this.#tenant = query.path.at(-1)!
     const { collection, key, tags, author } = query
     this.#filter = JSON.stringify([this.#tenant, collection, key, tags, author, limits.pageScanMax])

@@ -5,7 +5,9 @@ import { Problem } from '../../model/problem.ts'
 import { nextTurn } from '../../lib/pacing/slices.ts'
 import { FairLimit } from '../fairness/fair-limit.ts'
 import { ChunkCache } from './chunks.ts'
+import { SocketOutlet } from './socket-outlet.ts'
 import { FeedStream, type EndReason, type StreamOptions } from './stream.ts'
+import { StreamGroups } from './stream-groups.ts'
 import { Tail } from './tail.ts'
 import { Waiters } from './waiters.ts'
 
@@ -19,8 +21,12 @@ export interface FeedOptions {
   streamBufferBytesMax: number
   /** True if access control can hide changes from readers. */
   isGuarded: boolean
+  /** True while a write to any tenant can end a trial. */
+  hasWithdrawals: boolean
   renderProblem: StreamOptions['renderProblem']
 }
+
+type OwnOptions = 'owner' | 'tail' | 'group' | 'members' | 'bufferBytesMax' | 'stallSeconds' | 'renderProblem' | 'onEnd'
 
 /** Writing to this many streams takes about as long as a slice of other work. */
 const streamsPerTurn = 256
@@ -35,8 +41,11 @@ export class Feed {
   readonly ended: Record<EndReason, number> = { client: 0, stalled: 0, shutdown: 0, problem: 0 }
   /** Number of open streams with which readers catch up. */
   finiteStreams = 0
+  /** Number of open streams that are WebSockets. */
+  webSockets = 0
   readonly #options: FeedOptions
   readonly #streams = new Set<FeedStream>()
+  readonly #groups = new StreamGroups<FeedStream>()
   readonly #streamPlaces: FairLimit
   readonly #heartbeatTimer: NodeJS.Timeout
   /** Published changes whose delivery has not started yet. */
@@ -55,7 +64,7 @@ export class Feed {
     this.waiters = new Waiters(options.blockedReadersMax)
     this.#streamPlaces = new FairLimit(options.streamsMax)
     this.#heartbeatTimer = setInterval(() => {
-      void this.#inTurns((stream) => stream.sendHeartbeat())
+      void this.#inTurns(this.listStreams(), (stream) => stream.sendHeartbeat())
     }, options.streamHeartbeatSeconds * 1000)
     this.#heartbeatTimer.unref()
   }
@@ -74,8 +83,11 @@ export class Feed {
    * thousands of readers do not delay the responses to writers, and one delivery can contain several batches.
    */
   publish (changes: StoredChange[]): void {
+    const before = this.tail.lastRevision
     this.tail.push(changes)
     if (this.#streams.size === 0 && this.waiters.size === 0) return
+    if (this.#options.hasWithdrawals) this.#groups.publishToAll(before, this.tail.lastRevision)
+    else this.#groups.publish(changes, before, this.tail.lastRevision)
     // Permissions apply to tenant names, so a change to a tenant can end the access of a reader. Disconnect such a
     // reader before the changes are delivered.
     if (this.#options.isGuarded && changes.some(({ scope }) => scope.type.startsWith('tenant-'))) this.recheckAccess()
@@ -92,11 +104,9 @@ export class Feed {
   /** Changes that arrive during a round go out together, so more writes do not cause more system calls. */
   async #pumpStreams (): Promise<void> {
     this.#isPumping = true
-    let revision: number
-    do {
-      revision = this.tail.lastRevision
+    while (this.#groups.isDue) {
       let shared = new ChunkCache(this.tail)
-      await this.#inTurns((stream) => {
+      await this.#inTurns(this.#groups.takeDue(), (stream) => {
         if (shared.isOutdated) {
           shared.close()
           shared = new ChunkCache(this.tail)
@@ -104,13 +114,13 @@ export class Feed {
         stream.pump(shared)
       })
       shared.close()
-    } while (revision !== this.tail.lastRevision)
+    }
     this.#isPumping = false
   }
 
-  async #inTurns (visit: (stream: FeedStream) => void): Promise<void> {
+  async #inTurns (streams: FeedStream[], visit: (stream: FeedStream) => void): Promise<void> {
     let count = 0
-    for (const stream of [...this.#streams]) {
+    for (const stream of streams) {
       if (++count % streamsPerTurn === 0) await nextTurn()
       visit(stream)
     }
@@ -121,10 +131,11 @@ export class Feed {
    * published, so readers get these changes from disk. Readers get HISTORY_GONE if these changes were trimmed.
    */
   restart (lastRevision: number): void {
+    this.#groups.publishToAll(this.tail.lastRevision, lastRevision)
     this.tail.restart(lastRevision)
     this.#undelivered = []
     if (this.#options.isGuarded) this.recheckAccess()
-    for (const stream of this.#streams) stream.pump()
+    for (const stream of this.#groups.takeDue()) stream.pump()
     this.waiters.wakeAll()
   }
 
@@ -159,18 +170,18 @@ export class Feed {
     if (this.#refusal !== null) throw new Problem('DRAINING', { reason: this.#refusal, retryAfterSeconds: 1 })
   }
 
-  /**
-   * Starts a stream on a response whose headers were sent. Call it in the same turn of the event loop as
-   * `assertStreamAllowed`.
-   */
+  /** Call this method in the same turn of the event loop as `assertStreamAllowed`. */
   openStream (
     owner: string,
-    options: Omit<StreamOptions, 'owner' | 'tail' | 'members' | 'bufferBytesMax' | 'stallSeconds' | 'renderProblem' | 'onEnd'>,
+    options: Omit<StreamOptions, OwnOptions>,
     onEnd?: (reason: EndReason) => void
   ): void {
     const { isFinite } = options
+    const isWebSocket = options.outlet instanceof SocketOutlet
+    const group = this.#groups.groupOf(options.source.path, this.tail.lastRevision)
     const stream = new FeedStream({
       owner,
+      group,
       tail: this.tail,
       members: this.#currentMembers,
       bufferBytesMax: this.#options.streamBufferBytesMax,
@@ -178,7 +189,9 @@ export class Feed {
       renderProblem: this.#options.renderProblem,
       onEnd: (ended, reason) => {
         this.#streams.delete(ended)
+        this.#groups.remove(group, ended)
         if (isFinite) this.finiteStreams--
+        if (isWebSocket) this.webSockets--
         this.#streamPlaces.remove(owner)
         this.ended[reason]++
         onEnd?.(reason)
@@ -187,10 +200,12 @@ export class Feed {
       ...options,
     })
     this.#streams.add(stream)
+    group.streams.add(stream)
     if (isFinite) this.finiteStreams++
+    if (isWebSocket) this.webSockets++
     this.#streamPlaces.add(owner)
     // The response emits no event if the client has already disconnected.
-    if (options.response.destroyed) stream.end('client')
+    if (options.outlet.response.destroyed) stream.end('client')
     else stream.pump()
   }
 
@@ -198,7 +213,7 @@ export class Feed {
   setMembers (addresses: readonly string[]): void {
     if (isDeepStrictEqual(addresses, this.#members ?? [])) return
     this.#members = addresses
-    void this.#inTurns((stream) => { if (stream.canMove) stream.pump() })
+    void this.#inTurns(this.listStreams(), (stream) => { if (stream.canMove) stream.pump() })
   }
 
   /** Ends all streams, and refuses new ones. */

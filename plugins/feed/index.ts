@@ -23,6 +23,7 @@ async function changeFeed (app: FastifyInstance): Promise<void> {
     streamStallSeconds: config.streamStallSeconds,
     streamBufferBytesMax: config.streamBufferBytesMax,
     get isGuarded () { return app.access.isOn },
+    get hasWithdrawals () { return database.proposals.withdrawing.size > 0 },
     renderProblem: (problem, framing) => renderInStream(app.renderProblem(problem).body, framing),
   })
   database.onChanges((published) => feed.publish(published))

@@ -12,6 +12,7 @@ export function sourceInTurns (source: Source, request: FastifyRequest): Source 
     tail.isNearEnd(since) && (!source.isDerived || since >= tail.catalogRevision))
   return {
     selection: source.selection,
+    path: source.path,
     isDerived: source.isDerived,
     matches: source.matches,
     deletedProblem: () => source.deletedProblem(),

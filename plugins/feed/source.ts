@@ -10,6 +10,8 @@ import type { Tail } from './tail.ts'
 export interface Source {
   /** Equal for sources that select the same changes. Null if the selection depends on the caller. */
   selection: string | null
+  /** The ids from the top level down to the tenant of the request. Empty if any change can concern the reader. */
+  path: readonly number[]
   /** True if readers get other changes than the stored ones. `matches` then selects all that can affect them. */
   isDerived: boolean
   matches: (change: Change) => boolean
@@ -50,6 +52,7 @@ export function historySource (
   const isPersonal = isVisible !== null || isAccessChange !== null || filter.skipsGaps === true
   return {
     selection: isPersonal ? null : JSON.stringify(['history', tenant, descendants, collection, key, tags, author]),
+    path: isAccessChange === null ? database.catalog.tenantById(tenant)?.path ?? [] : [],
     isDerived: false,
     matches: isMatch,
     deletedProblem: () => filter.tenant !== 0 && tail.lastRevision === database.revision ? findDeleted() : null,
@@ -94,6 +97,7 @@ export function tenantSource (
     database.catalog.tenantById(tenant) === null ? new Problem('TENANT_NOT_FOUND', { tenant: reference }) : null)
   return {
     selection: `tenant ${tenant}`,
+    path: database.catalog.tenantById(tenant)?.path ?? [],
     isDerived: false,
     matches: ({ scope }) => scope.tenants.at(-1) === tenant,
     deletedProblem: () => tail.lastRevision === database.revision ? findDeleted() : null,

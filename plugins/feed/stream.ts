@@ -1,4 +1,3 @@
-import type { ServerResponse } from 'node:http'
 import { Problem } from '../../model/problem.ts'
 import { TurnQueue } from '../../lib/pacing/turn-queue.ts'
 import type { Page } from '../../storage/read/history.ts'
@@ -6,6 +5,7 @@ import { onStalled } from '../http/stalled-clients/index.ts'
 import { buildChunk, chunkBytes, type Chunk, type Reader, type ChunkCache } from './chunks.ts'
 import { endAtAccessChange } from './page.ts'
 import { JointSlices } from './joint-slices.ts'
+import type { Outlet } from './outlet.ts'
 import { encodeChanges, encodeProgress, type Advice, type Framing } from './tail.ts'
 
 /** The lines that give a picked process its trial. They must precede each progress message that completes a state. */
@@ -21,7 +21,9 @@ export interface StreamTrial {
 export interface StreamOptions extends Reader {
   trial?: StreamTrial | undefined
   owner: string
-  response: ServerResponse
+  /** No change after this revision concerns the stream. */
+  group: { readonly lastRevision: number }
+  outlet: Outlet
   since: number
   /** True ends the response after the first progress message with `atEnd`. */
   isFinite: boolean
@@ -83,18 +85,13 @@ export class FeedStream {
   constructor (options: StreamOptions) {
     this.#options = options
     this.#cursor = options.since
-    options.response.on('drain', () => {
+    const onDrain = (): void => {
       this.#isBlocked = false
       this.#releasePage()
       this.pump()
-    })
-    onStalled(options.response, options.stallSeconds, () => this.end('stalled'))
-    options.response.on('close', () => this.end('client'))
-    options.response.on('error', () => this.end('client'))
-  }
-
-  get cursor (): number {
-    return this.#cursor
+    }
+    options.outlet.listen(onDrain, () => this.end('client'))
+    onStalled(options.outlet.response, options.stallSeconds, () => this.end('stalled'))
   }
 
   get owner (): string {
@@ -115,6 +112,11 @@ export class FeedStream {
     this.pump()
   }
 
+  /** Moves the cursor over changes that cannot concern the stream, unless it has yet to send earlier ones. */
+  skip (from: number, to: number): void {
+    if (!this.#isReading && this.#cursor >= from && this.#cursor < to) this.#cursor = to
+  }
+
   /** The reader resumes at its last revision, on another node or after a restart. */
   shutDown (): void {
     // The delivery of the last write may not have reached this stream yet.
@@ -124,7 +126,8 @@ export class FeedStream {
 
   /** Sends new changes until the buffer is full. Call this function when there may be new changes. */
   pump (shared?: ChunkCache): void {
-    const { tail, source, trial } = this.#options
+    const { tail, source, trial, group } = this.#options
+    this.skip(group.lastRevision, tail.lastRevision)
     if (this.#isReady() && trial?.isDue() === true) return void this.#sendTrial(trial)
     while (this.#isReady() && this.#cursor < tail.lastRevision) {
       const since = this.#cursor
@@ -151,6 +154,7 @@ export class FeedStream {
    * resumes at this position and not at the last matching change.
    */
   sendHeartbeat (): void {
+    this.skip(this.#options.group.lastRevision, this.#options.tail.lastRevision)
     if (!this.#isWritten && !this.#isBlocked) this.#sendProgress()
   }
 
@@ -170,13 +174,11 @@ export class FeedStream {
   }
 
   #close (reason: EndReason, problem?: Problem): void {
-    const { response, framing, renderProblem } = this.#options
-    if (problem !== undefined && !response.writableEnded) response.write(renderProblem(problem, framing))
-    // A reader that used the connection again would return to the stopping node.
-    const { socket, chunkedEncoding: isHttp1 } = response
-    if (reason === 'shutdown' && isHttp1) response.once('finish', () => socket?.end())
+    const { outlet, framing, renderProblem } = this.#options
+    const { response } = outlet
+    if (problem !== undefined) outlet.write(renderProblem(problem, framing))
     if (reason === 'stalled' || this.#isBlocked) response.destroy()
-    else response.end()
+    else outlet.end(reason === 'shutdown')
     if (response.closed) return
     const grace = setTimeout(() => response.destroy(), endGraceMs).unref()
     response.once('close', () => clearTimeout(grace))
@@ -227,7 +229,7 @@ export class FeedStream {
 
   /** Returns the free part of the send buffer, within limits. */
   #diskChunkBytes (): number {
-    const { response, bufferBytesMax } = this.#options
+    const { outlet: { response }, bufferBytesMax } = this.#options
     return Math.min(Math.max(bufferBytesMax - response.writableLength, chunkBytes), diskChunkBytesMax)
   }
 
@@ -287,17 +289,14 @@ export class FeedStream {
   }
 
   #write (bytes: Buffer, reportsEnd: boolean): void {
-    const { response, bufferBytesMax, isFinite } = this.#options
+    const { outlet, bufferBytesMax, isFinite } = this.#options
     this.#isEndReported = reportsEnd
     if (reportsEnd) this.#options.trial?.onComplete()
+    const isFull = !outlet.write(bytes)
     if (isFinite && reportsEnd) {
       this.#isWritten = true
-      return void response.end(bytes)
-    }
-    if (writeDirectly(response, bytes)) return
-    // Node.js emits `drain` only after `write` has returned false.
-    const isFull = !response.write(bytes)
-    if (isFull && response.writableLength > bufferBytesMax) this.#isBlocked = true
+      outlet.end(false)
+    } else if (isFull && outlet.response.writableLength > bufferBytesMax) this.#isBlocked = true
   }
 }
 
@@ -312,29 +311,6 @@ function encodePage (page: Page, framing: Framing): Buffer {
     encodedPages[framing].set(page, bytes)
   }
   return bytes
-}
-
-/** Larger chunks could fill the buffer of a socket. */
-const directBytesMax = 8 * 1024
-
-/** The last chunk with its HTTP/1.1 framing, which many streams send one after another. */
-let lastFramed: { bytes: Buffer, framed: Buffer } | null = null
-
-/**
- * Writes a small chunk to an idle HTTP/1.1 connection (RFC 9112, section 7.1). `response.write` would add the framing
- * for each stream, and keep four buffers per stream in memory until all streams have written.
- *
- * @returns false if the caller must use `response.write`
- */
-function writeDirectly (response: ServerResponse, bytes: Buffer): boolean {
-  if (!response.chunkedEncoding || response.writableLength > 0 || bytes.length > directBytesMax) return false
-  const { socket } = response
-  if (socket?.writable !== true) return false
-  if (lastFramed?.bytes !== bytes) {
-    lastFramed = { bytes, framed: Buffer.concat([Buffer.from(`${bytes.length.toString(16)}\r\n`), bytes, Buffer.from('\r\n')]) }
-  }
-  socket.write(lastFramed.framed)
-  return true
 }
 
 function asProblem (error: unknown): Problem {

@@ -3,6 +3,7 @@ import { Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import t, { type Test } from 'tap'
 import { Feed } from '../../plugins/feed/feed.ts'
+import { ResponseOutlet } from '../../plugins/feed/outlet.ts'
 import type { Source } from '../../plugins/feed/source.ts'
 import { Database } from '../../storage/database/database.ts'
 import { installImage } from '../../storage/snapshots/image.ts'
@@ -168,6 +169,7 @@ t.test('continues a stream even if a read fails after the snapshot was installed
     streamStallSeconds: 1000,
     streamBufferBytesMax: 1000,
     isGuarded: false,
+    hasWithdrawals: false,
     renderProblem: () => Buffer.alloc(0),
   })
   t.teardown(() => feed.close())
@@ -175,6 +177,7 @@ t.test('continues a stream even if a read fails after the snapshot was installed
   let fail = (_error: Error): void => {}
   const source: Source = {
     selection: null,
+    path: [],
     isDerived: false,
     matches: () => true,
     deletedProblem: () => null,
@@ -187,7 +190,7 @@ t.test('continues a stream even if a read fails after the snapshot was installed
     },
   }
   const response = new ServerResponse(new IncomingMessage(new Socket()))
-  feed.openStream('', { response, source, view: null, framing: 'sse', since: 3, isFinite: false, canMove: false, hold: () => () => {} })
+  feed.openStream('', { outlet: new ResponseOutlet(response), source, view: null, framing: 'sse', since: 3, isFinite: false, canMove: false, hold: () => () => {} })
   t.strictSame(reads, [3])
   feed.restart(10)
   fail(new Problem('NOT_READY', { reason: 'a snapshot is being installed' }))

@@ -1,3 +1,4 @@
+import type { FastifyRequest } from 'fastify'
 import type { Catalog } from '../../../storage/rows/catalog.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { allChanges, type Filter } from '../../../storage/read/history.ts'
@@ -6,6 +7,7 @@ import { invalidField, Problem } from '../../../model/problem.ts'
 import { sourcesOf } from '../../../storage/rows/sources.ts'
 import type { EffectiveQuery } from '../../feed/effective-source.ts'
 import type { Framing } from '../../feed/tail.ts'
+import { asksForWebSocket } from '../../http/websocket.ts'
 
 export interface FilterQuery {
   tenant?: string
@@ -118,6 +120,11 @@ export function waitSecondsOf (block: number | undefined, prefer: string | undef
 
 export function prefersUntilEnd (prefer = ''): boolean {
   return /(?:^|,)\s*until-end\s*(?:$|[,;])/i.test(prefer)
+}
+
+/** A browser cannot set `Accept` for a WebSocket. */
+export function framingOfRequest (request: FastifyRequest): Framing | 'page' {
+  return asksForWebSocket(request) ? 'ndjson' : framingOf(request.headers.accept)
 }
 
 /**

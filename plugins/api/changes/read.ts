@@ -11,10 +11,12 @@ import { pageLimits, revisionPattern, type Limits } from '../../http/limits.ts'
 import { referenceTo } from '../../http/references.ts'
 import { change, changePage, clusterId, consumerHeader, knownRightsHeader, nextPage, problems, rightsHeader, tenantParams, withHeaders } from '../../http/route-schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
+import { asksForWebSocket, prepareWebSocket } from '../../http/websocket.ts'
 import { endAtAccessChange, newestOfEachKey, renderPage } from '../../feed/page.ts'
 import type { View } from '../../auth/visibility/feed-view.ts'
 import { confirmInherit, inheritHeader } from '../inherit.ts'
-import { deletedProblem, effectiveQueryOf, filterOf, framingOf, prefersUntilEnd, sinceOf, waitSecondsOf, type FilterQuery } from './query.ts'
+import { openOutlet } from './open-outlet.ts'
+import { deletedProblem, effectiveQueryOf, filterOf, framingOfRequest, prefersUntilEnd, sinceOf, waitSecondsOf, type FilterQuery } from './query.ts'
 import { admitToTrials, trackConsumer } from './track-consumer.ts'
 import { EffectiveSource, type EffectiveQuery } from '../../feed/effective-source.ts'
 import { historySource, tenantSource, type Source } from '../../feed/source.ts'
@@ -95,6 +97,7 @@ const feedResponseHeaders = {
     examples: [15],
   }),
   'X-Accel-Buffering': Type.String({ description: 'Only for streams: tells nginx to forward each message at once.', examples: ['no'] }),
+  'Changewell-WebSocket': Type.String({ description: 'Only for streams: the node also sends this stream over a WebSocket.', examples: ['true'] }),
   'Preference-Applied': Type.String({ description: 'Only for streams that end because of `Prefer: until-end`.', examples: ['until-end'] }),
 }
 
@@ -146,7 +149,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'listChanges',
       summary: 'Read the change feed',
-      description: 'Returns changes in revision order, as one page. Add `block` for a long poll. Send `Accept: text/event-stream` or `Accept: application/x-ndjson` for a continuous stream.',
+      description: 'Returns changes in revision order, as one page. Add `block` for a long poll. Send `Accept: text/event-stream` or `Accept: application/x-ndjson` for a continuous stream, or open the URL as a WebSocket: see docs/internals/websocket.md.',
       tags: ['changes'],
       produces: feedTypes,
       headers: historyHeaders,
@@ -252,13 +255,14 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     const { view, rightsHash, query } = feedRequest
     const source = sourceInTurns(feedRequest.source, request)
     assertAccess(view)
+    if (asksForWebSocket(request)) await prepareWebSocket(request, reply)
     const trial = 'changewell-trials' in request.headers ? await admitToTrials(request, reply) : undefined
     // Permissions may have changed while the request waited for a revision.
     assertAccess(view)
     const vary = reply.getHeader('vary')
     reply.header('vary', vary === undefined ? 'accept' : `${String(vary)}, accept`)
     reply.headers(clusterIdHeader(database))
-    const framing = framingOf(request.headers.accept)
+    const framing = framingOfRequest(request)
     const { lastRevision } = feed.tail
     const since = startOf(request) ?? lastRevision
     // After the wait, a snapshot may have replaced the database with an older state.
@@ -272,22 +276,16 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     if (move !== undefined) app.moves.admit(move)
     feed.assertStreamAllowed(owner)
     source.assertNoGap(since)
-    reply.header('content-type', framing === 'sse' ? 'text/event-stream; charset=utf-8' : 'application/x-ndjson; charset=utf-8')
-    reply.header('x-accel-buffering', 'no')
-    reply.header('changewell-heartbeat-seconds', config.streamHeartbeatSeconds)
     if (rightsHash !== null) reply.header('changewell-rights', rightsHash)
     reply.header('changewell-revision', database.revision)
     const isFinite = prefersUntilEnd(firstOf(request.headers.prefer))
     if (isFinite) reply.header('preference-applied', 'until-end')
-    request.blocked = true
-    reply.hijack()
-    reply.raw.writeHead(200, reply.getHeaders() as Record<string, string>)
-    reply.raw.flushHeaders()
+    const outlet = openOutlet(request, reply, framing)
+    if (outlet === null) return reply
     const hold = (bytes: number): () => void => app.responses.hold(owner, bytes)
     const canMove = move !== undefined
-    const stream = { response: reply.raw, source, view, framing, since, isFinite, canMove, hold, trial }
-    if (request.method === 'HEAD') reply.raw.end()
-    else feed.openStream(owner, stream, trackConsumer(request, isFinite))
+    const stream = { outlet, source, view, framing, since, isFinite, canMove, hold, trial }
+    feed.openStream(owner, stream, trackConsumer(request, isFinite))
     return reply
   }
 

@@ -4,7 +4,7 @@ import type { TenantNode } from '../../../storage/rows/catalog.ts'
 import type { Report } from '../../consumers/reports.ts'
 import { pickOf, processKey, programOf } from '../../consumers/sighting.ts'
 import type { EndReason, StreamTrial } from '../../feed/stream.ts'
-import { framingOf } from './query.ts'
+import { framingOfRequest } from './query.ts'
 
 interface Consumer {
   /** See `processKey`. */
@@ -20,15 +20,19 @@ const admissionMs = { withCopy: 1500, withoutCopy: 4000 }
 /** A stream with one of these parameters has only a part of the tenant. */
 const filters = ['descendants', 'collection', 'key', 'tag', 'author', 'deleted']
 
-function consumerOf (request: FastifyRequest): Consumer | undefined {
-  const { access, database } = request.server
+/** Returns null if the request names no tenant that exists. */
+export function tenantOfFeed (request: FastifyRequest): TenantNode | null {
   const { params, query } = request as Record<'params' | 'query', { tenant?: string }>
-  const consumerId = request.headers['changewell-consumer']
   const reference = params.tenant ?? query.tenant
-  const tenant = typeof consumerId !== 'string' || reference === undefined ? null : database.catalog.tenant(reference)
+  return reference === undefined ? null : request.server.database.catalog.tenant(reference)
+}
+
+function consumerOf (request: FastifyRequest): Consumer | undefined {
+  const consumerId = request.headers['changewell-consumer']
+  const tenant = typeof consumerId === 'string' ? tenantOfFeed(request) : null
   if (tenant === null) return undefined
-  const key = processKey(tenant.id, access.of(request).identity, consumerId as string)
-  return { key, tenant, isForCopy: params.tenant !== undefined }
+  const key = processKey(tenant.id, request.server.access.of(request).identity, consumerId as string)
+  return { key, tenant, isForCopy: 'tenant' in (request.params as object) }
 }
 
 /** Records that a consumer opens a stream, and returns the function for its end. Ignores other readers. */
@@ -52,7 +56,7 @@ export async function admitToTrials (request: FastifyRequest, reply: FastifyRepl
   const query = request.query as Record<string, unknown>
   const header = request.headers['changewell-trials']
   const consumer = typeof header === 'string' ? consumerOf(request) : undefined
-  if (consumer === undefined || framingOf(request.headers.accept) !== 'ndjson' || filters.some((name) => name in query)) return undefined
+  if (consumer === undefined || framingOfRequest(request) !== 'ndjson' || filters.some((name) => name in query)) return undefined
   const { key, tenant: { id: tenantId, path } } = consumer
   const { id, name, instance } = parseAnnouncement(header as string)
   const { identity } = access.of(request)

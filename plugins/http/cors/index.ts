@@ -16,7 +16,7 @@ declare module 'fastify' {
 /** Response headers that scripts can read, in addition to the default ones such as `Content-Type`. */
 const exposedHeaders = [
   'Accept', 'Accept-Patch', 'Allow', 'Changewell-Cluster-Id', 'Changewell-From', 'Changewell-Heartbeat-Seconds',
-  'Changewell-Inherit', 'Changewell-Revision', 'Changewell-Rights', 'ETag', 'Preference-Applied',
+  'Changewell-Inherit', 'Changewell-Revision', 'Changewell-Rights', 'Changewell-WebSocket', 'ETag', 'Preference-Applied',
   'Link', 'Location', 'Retry-After', 'Server-Timing', 'WWW-Authenticate', 'X-Accel-Buffering', 'X-Request-Id',
 ].join(', ')
 
