@@ -1,7 +1,6 @@
 import t from 'tap'
 import { createCollection } from '../../test/support/cluster/clients.ts'
 import { Cluster } from '../../test/support/cluster/cluster.ts'
-import { waitFor } from '../../test/support/wait-for.ts'
 import { Client } from '../node/src/index.ts'
 import { hasDataOf, testClients, testWriters } from './case.ts'
 import { FaultProxy, hangUp } from './fault-proxy.ts'
@@ -50,7 +49,8 @@ testWriters('uses the addresses of the members if the configured URL fails', asy
   const { url } = await cluster.leader()
   const proxy = await FaultProxy.open(t, url)
   const replica = await adapter.open(t, { urls: [proxy.url], tenant: 't' })
-  await waitFor(() => proxy.requests.some(({ url }) => url.startsWith('/cluster')), 'the request for the members')
+  // The stream starts with the members.
+  await replica.reached((await new Client({ url, tenant: 't' }).put('c', 'key-0', 'proxied')).revision)
   proxy.fault = hangUp
   await replica.call('put', { collection: 'c', key: 'key-0', text: '"direct"' })
   proxy.disconnect()

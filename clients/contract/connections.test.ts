@@ -44,12 +44,13 @@ testWriters('stays with a node that closes an idle connection just as a request 
   for (const proxy of proxies) proxy.nextFault = hangUp
   const replica = await adapter.open(t, { urls: proxies.map(({ url }) => url), tenant: tenant.name })
   await replica.reached(await tenant.put('after', 2))
-  t.strictSame(proxies.map(({ positions }) => positions.length).sort(), [0, 3])
+  t.strictSame(proxies.map(({ catchUps }) => catchUps).sort(), [0, 2])
+  t.ok(proxies.some(({ positions }) => positions.length === 0), 'the other node has no stream')
 })
 
 testClients('follows the feed if the request for the members gets no response', async (t, adapter) => {
   const tenant = await Tenant.create(node)
-  const proxy = await FaultProxy.open(t, node.url)
+  const proxy = await FaultProxy.open(t, node.url, 'hide')
   proxy.fault = (exchange) => exchange.request.url === '/cluster' ? silence(exchange) : proxy.forward(exchange)
   const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
   await replica.reached(await tenant.put('after', 2))

@@ -8,7 +8,6 @@ import { waitFor } from '../../test/support/wait-for.ts'
 import { Adapter } from './adapter.ts'
 import { startSharedNode, testClients } from './case.ts'
 import { FaultProxy, hangUp, problem, respond, silence } from './fault-proxy.ts'
-import { relay } from './relay.ts'
 import { collectReports, interceptReports } from './reports.ts'
 import { Tenant } from './tenant.ts'
 
@@ -67,18 +66,9 @@ testClients('falls silent when it is killed, but not when a proxy cuts its strea
   t.equal(await states(), 'killed silent, cut current')
 })
 
-testClients('follows and reports with two connections', async (t, adapter) => {
+testClients('opens no third connection to a slow node without WebSockets', async (t, adapter) => {
   const tenant = await Tenant.create(node)
-  const counter = await relay(t, node.port)
-  const replica = await adapter.open(t, { urls: [`http://127.0.0.1:${counter.port}`], tenant: tenant.name })
-  const { revision } = await replica.reached(await tenant.put('key', 1))
-  await reported(tenant, (consumer) => consumer.revision >= revision)
-  t.equal(counter.connections, 2)
-})
-
-testClients('opens no third connection to a slow node', async (t, adapter) => {
-  const tenant = await Tenant.create(node)
-  const proxy = await FaultProxy.open(t, node.url)
+  const proxy = await FaultProxy.open(t, node.url, 'hide')
   const sockets = new Set<Socket>()
   proxy.seesReports = true
   proxy.fault = (exchange) => {
@@ -222,7 +212,7 @@ testClients('is not disturbed by failed reports, and repeats them', async (t, ad
     const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name, onForbidden: 'clear' })
     await waitFor(() => reports >= 2, 'a second report')
     matches(t, await replica.status(), { state: 'current', problem: null })
-    t.equal(proxy.positions.length, 2, 'the feed stays open')
+    t.equal(proxy.catchUps, 1, 'the feed stays open')
   }))
 })
 

@@ -1,6 +1,10 @@
-import { createServer, request as sendRequest, type IncomingMessage, type ServerResponse } from 'node:http'
+import {
+  createServer, request as sendRequest, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse,
+} from 'node:http'
 import { connect, type AddressInfo } from 'node:net'
 import type { Test } from 'tap'
+import { WebSocket } from 'ws'
+import { acceptUpgrade, asksForUpgrade, SocketLink, type ReportFault } from './socket-link.ts'
 
 export interface Exchange {
   request: IncomingMessage
@@ -35,11 +39,18 @@ export function lag (clusterId: string): Fault {
   return problem(409, 'REVISION_AHEAD', clusterId)
 }
 
+function withoutUpgrade (request: IncomingMessage): IncomingHttpHeaders {
+  if (!asksForUpgrade(request)) return request.headers
+  const names = /^(upgrade|connection|sec-websocket-.*)$/
+  return Object.fromEntries(Object.entries(request.headers).filter(([name]) => !names.test(name)))
+}
+
 /** Forwards this number of bytes of the response, including its headers, and closes the connection. */
 export function cutAfter (bytes: number): Fault {
   return ({ request, target }) => {
     const { hostname, port } = new URL(target)
-    const headers = Object.entries({ ...request.headers, connection: 'close' }).map(([name, value]) => `${name}: ${value}\r\n`)
+    const headers = Object.entries({ ...withoutUpgrade(request), connection: 'close' })
+      .map(([name, value]) => `${name}: ${value}\r\n`)
     const node = connect(Number(port), hostname)
     const client = request.socket
     let left = bytes
@@ -57,13 +68,21 @@ export function cutAfter (bytes: number): Fault {
 
 /** Forwards the request, but closes the connection instead of forwarding the response. */
 export const loseResponse: Fault = ({ request, target }) => {
-  const { method, url, headers } = request
+  const { method, url } = request
+  const headers = withoutUpgrade(request)
   const sent = sendRequest(new URL(url!, target), { method, headers, agent: false }, (received) => {
     received.resume().on('end', () => { request.socket.destroy() })
   })
   sent.on('error', () => { request.socket.destroy() })
   request.pipe(sent)
 }
+
+/**
+ * - `pass`: the proxy forwards WebSockets.
+ * - `drop`: it removes the header `Upgrade`, so that the node sends a plain stream.
+ * - `hide`: it also removes the offer of a WebSocket, so that the node looks like 0.4.0.
+ */
+export type Upgrades = 'pass' | 'drop' | 'hide'
 
 /** An HTTP proxy in front of a node. Tests use the proxy to simulate failures. */
 export class FaultProxy {
@@ -75,17 +94,23 @@ export class FaultProxy {
   nextFault: Fault | null = null
   /** By default, the proxy forwards and does not record the reports of consumers, which can come at any time. */
   seesReports = false
+  /** Handles the reports on WebSockets, which `fault` does not see. */
+  onReport: ReportFault = (report, link) => link.forward(report)
+  upgrades: Upgrades
+  /** All WebSockets so far. */
+  readonly links: SocketLink[] = []
   /** All requests so far. */
   readonly requests: { method: string, url: string, authorization: string | undefined, receivedAt: number }[] = []
   readonly #server = createServer((request, response) => { this.#handle({ request, response, target: this.target }) })
   readonly #forwarded = new Map<ServerResponse, IncomingMessage>()
 
-  private constructor (target: string) {
+  private constructor (target: string, upgrades: Upgrades) {
     this.target = target
+    this.upgrades = upgrades
   }
 
-  static async open (t: Test, target: string): Promise<FaultProxy> {
-    const proxy = new FaultProxy(target)
+  static async open (t: Test, target: string, upgrades: Upgrades = 'drop'): Promise<FaultProxy> {
+    const proxy = new FaultProxy(target, upgrades)
     await new Promise<void>((resolve) => { proxy.#server.listen(0, '127.0.0.1', resolve) })
     t.teardown(() => {
       proxy.#server.close()
@@ -103,9 +128,15 @@ export class FaultProxy {
     return this.requests.map(({ url }) => new URL(url, this.url).searchParams.get('since')).filter((since) => since !== null).map(Number)
   }
 
+  /** The number of requests for the feed of a tenant. A replica sends one after each loss of its stream. */
+  get catchUps (): number {
+    return this.requests.filter(({ url }) => /^\/tenants\/\d+\/changes/.test(url)).length
+  }
+
   /** Keeps all open connections, but sends no more data on them. New connections are not affected. */
   freeze (): void {
     for (const [response, received] of this.#forwarded) received.unpipe(response)
+    for (const link of this.links) link.freeze()
   }
 
   disconnect (): void {
@@ -124,22 +155,40 @@ export class FaultProxy {
   }
 
   /** A fault can call this method for requests that it does not change. */
-  forward ({ request, response, target }: Exchange): void {
+  forward (exchange: Exchange): void {
+    const { request, response, target } = exchange
+    if (this.upgrades === 'pass' && asksForUpgrade(request)) return this.#forwardUpgrade(exchange)
     const { method, url } = request
     // This is the default of HTTP/1.1. Without an agent, Node.js would ask the node to close the connection.
-    const headers = { connection: 'keep-alive', ...request.headers }
-    const sent = sendRequest(new URL(url!, target), { method, headers, agent: false }, (received) => {
-      response.writeHead(received.statusCode!, received.headers)
-      response.flushHeaders()
-      received.pipe(response)
-      received.on('error', () => { response.destroy() })
-      this.#forwarded.set(response, received)
-    })
+    const headers = { connection: 'keep-alive', ...withoutUpgrade(request) }
+    const sent = sendRequest(new URL(url!, target), { method, headers, agent: false })
+    sent.on('response', (received) => this.#forwardResponse(received, response))
     sent.on('error', () => { response.destroy() })
-    response.on('close', () => {
-      this.#forwarded.delete(response)
-      sent.destroy()
-    })
+    response.on('close', () => { sent.destroy() })
     request.pipe(sent)
+  }
+
+  #forwardResponse (received: IncomingMessage, response: ServerResponse): void {
+    if (this.upgrades === 'hide') delete received.headers['changewell-websocket']
+    response.writeHead(received.statusCode!, received.headers)
+    response.flushHeaders()
+    received.pipe(response)
+    received.on('error', () => { response.destroy() })
+    this.#forwarded.set(response, received)
+    response.on('close', () => { this.#forwarded.delete(response) })
+  }
+
+  #forwardUpgrade ({ request, response, target }: Exchange): void {
+    const headers = withoutUpgrade(request) as Record<string, string>
+    const node = new WebSocket(new URL(request.url!, target), { headers, perMessageDeflate: false })
+    node.on('unexpected-response', (_, received) => this.#forwardResponse(received, response))
+    node.on('error', () => { response.destroy() })
+    response.on('close', () => { if (node.readyState === WebSocket.CONNECTING) node.terminate() })
+    node.on('upgrade', ({ headers }) => node.on('open', () => {
+      const ownHeaders = Object.entries(headers).filter(([name]) => name.startsWith('changewell-'))
+      const client = acceptUpgrade(request, ownHeaders.map(([name, value]) => `${name}: ${value}`))
+      if (client === null) return node.terminate()
+      this.links.push(new SocketLink(request.socket, client, node, (report, link) => this.onReport(report, link)))
+    }))
   }
 }

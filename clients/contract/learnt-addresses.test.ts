@@ -16,6 +16,8 @@ import type { OpenOptions, Replica } from './replica.ts'
 
 const ann = bearer('ann')
 
+const hasStream = ({ requests }: FaultProxy): boolean => requests.some(({ url }) => url.startsWith('/changes?'))
+
 /** Starts a cluster that requires authentication. The key `owner` of its tenant `acme` has the given value. */
 async function startCluster (t: Test, owner: string, settings: Partial<Config> = {}): Promise<TestNode> {
   const node = await startNode(t, { ...files(t, { tokens: ['ann'], users: ['ann'] }).config, ...settings })
@@ -64,13 +66,12 @@ async function moveToLearntAddress (t: Test, adapter: Adapter, language: Languag
   }
   const replica = await adapter.open(t, options)
   const writer = { node, replica, language }
-  await waitFor(() => configured.requests.some(({ url }) => url === '/cluster'), 'the request for the members')
-  // The response with the members must not be cut off.
+  // The stream starts with the members.
   await write(writer, 'before')
   configured.fault = hangUp
   configured.disconnect()
   await write(writer, 'moved')
-  await waitFor(() => learnt.requests.some(({ url }) => url === '/cluster'), 'the feed from the learnt address', 60)
+  await waitFor(() => hasStream(learnt), 'the feed from the learnt address', 60)
   await write(writer, 'moved')
   return { node, configured, learnt, options, replica, language }
 }
@@ -125,6 +126,23 @@ for (const credentials of ['token', 'password']) {
   })
 }
 
+testClients('asks a node up to 0.4.0 for the members', async (t, adapter, language) => {
+  const node = await startCluster(t, 'own')
+  const [configured, learnt] = await Promise.all([FaultProxy.open(t, node.url, 'hide'), FaultProxy.open(t, node.url, 'hide')])
+  await advertise(node, new URL(learnt.url).port)
+  configured.fault = (exchange) => {
+    // Without this header, a stream has no members.
+    delete exchange.request.headers['changewell-move']
+    configured.forward(exchange)
+  }
+  const replica = await adapter.open(t, { urls: [configured.url], tenant: 'acme', tokenFile: tokenFileOf(t) })
+  await waitFor(() => hasStream(configured), 'the stream, which waits for the members')
+  configured.fault = hangUp
+  configured.disconnect()
+  await write({ node, replica, language }, 'moved')
+  t.ok(learnt.catchUps > 0)
+})
+
 testClients('sends nothing to a learnt address that reports no cluster id', async (t, adapter, language) => {
   const setup = await moveToLearntAddress(t, adapter, language)
   setup.learnt.fault = respond(200, '{}')
@@ -172,7 +190,7 @@ testClients('replaces its learnt addresses if the configured URL gets a new clus
   configured.requests.length = 0
   learnt.disconnect()
   await waitFor(async () => await ownerIn(replica) === 'restored', 'the data of the new cluster', 60)
-  await waitFor(() => configured.requests.some(({ url }) => url === '/cluster'), 'the request for the members')
+  await waitFor(() => hasStream(configured), 'the stream with the members')
   const writer = { node: restored, replica, language }
   await write(writer, 'restored')
 
@@ -191,6 +209,7 @@ testClients('forgets the addresses of the old cluster even if the new one report
   const { node, configured, learnt, replica } = setup
   const restored = await startCluster(t, 'restored')
   configured.target = restored.url
+  configured.upgrades = 'hide'
   configured.fault = (exchange) => exchange.request.url === '/cluster' ? hangUp(exchange) : configured.forward(exchange)
   learnt.disconnect()
   await waitFor(async () => await ownerIn(replica) === 'restored', 'the data of the new cluster', 60)
@@ -207,8 +226,6 @@ testClients('uses a learnt address of a node that requires client certificates',
   const node = await startCluster(t, 'own', { ...pem.server(leaf(ca)), ...pem.clients([ca], 'required') })
   const [configured, learnt] = await Promise.all([relay(t, node.port), relay(t, node.port)])
   await advertise(node, learnt.port)
-  let hasReported = false
-  node.app.server.on('request', ({ url }, response) => response.on('finish', () => { hasReported ||= url === '/cluster' }))
   const { certificate, key } = leaf(ca)
   const replica = await adapter.open(t, {
     urls: [`https://127.0.0.1:${configured.port}`],
@@ -218,7 +235,6 @@ testClients('uses a learnt address of a node that requires client certificates',
     key: pem.write('own.key', key),
   })
   const writer = { node, replica, language }
-  await waitFor(() => hasReported, 'the response with the members')
   await write(writer, 'before')
   configured.close()
   await write(writer, 'after')

@@ -12,8 +12,6 @@ const shared = await startSharedNode()
 
 const isStream = (url = ''): boolean => url.startsWith('/changes?')
 const isReport = (url = ''): boolean => url.endsWith('/consumers')
-const catchUpsOf = (proxy: FaultProxy): number => (
-  proxy.requests.filter(({ url }) => /^\/tenants\/\d+\/changes/.test(url)).length)
 const keysIn = async (replica: Replica): Promise<string[]> => (
   (await replica.steps()).flatMap(({ changes }) => changes.map(({ key }) => key)))
 
@@ -64,7 +62,7 @@ testClients('moves to another URL on request, and stays if the attempt fails', a
   await replica.reached(await tenant.put('after', 1))
   t.strictSame(attempts.at(-1), ['500', false], 'the old stream is open during the attempt')
   t.strictSame(await keysIn(replica), [...Object.keys(faults), 'during', 'after'])
-  t.strictSame([catchUpsOf(used), catchUpsOf(other)], [1, 0], 'the replica has never lost its feed')
+  t.strictSame([used.catchUps, other.catchUps], [1, 0], 'the replica has never lost its feed')
   await waitFor(() => node.app.feed.streams === 1, 'the end of all other streams')
 })
 
@@ -88,7 +86,7 @@ testClients('moves its stream and its reports to new connections behind one URL'
   await replica.reached(await tenant.put('after', 1))
   await waitFor(async () => (await node.get(path)).body.counts.current === 1, 'the next confirmation')
   t.strictSame(await keysIn(replica), ['before', 'after'])
-  t.equal(catchUpsOf(proxy), 1)
+  t.equal(proxy.catchUps, 1)
 })
 
 testClients('keeps its trial and a rejected state through a move', async (t, adapter) => {
@@ -122,7 +120,7 @@ testClients('keeps its trial and a rejected state through a move', async (t, ada
   await rollout.reached('applied')
   await tenant.put('mark', 1)
   t.strictSame(await picked.changes(), ['settings/mark: 1'], 'the value of the trial has never left')
-  t.equal(catchUpsOf(proxy), 1)
+  t.equal(proxy.catchUps, 1)
 })
 
 testClients('ends both streams if it closes during a move', async (t, adapter) => {
@@ -155,23 +153,20 @@ testWriters('finishes a running write after a move', async (t, adapter) => {
   t.equal(writes.length, 1, 'the write is sent once')
 })
 
-testClients('catches up, reports and follows on one connection', async (t, adapter) => {
+testClients('catches up and follows a node up to 0.4.0 on one connection', async (t, adapter) => {
   const tenant = await Tenant.create(shared)
-  const proxy = await FaultProxy.open(t, shared.url)
+  const proxy = await FaultProxy.open(t, shared.url, 'hide')
   const sockets = new Map<string, Socket>()
-  proxy.seesReports = true
   proxy.fault = (exchange) => {
     const { url, socket } = exchange.request
-    const kind = isStream(url) ? 'stream' : isReport(url) ? 'report' : url!.includes('/changes') ? 'catch-up' : null
-    if (kind !== null && (kind === 'catch-up' || sockets.has('catch-up')) && !sockets.has(kind)) sockets.set(kind, socket)
-    if (kind === 'report') respond(200, '{"reportSeconds":3600}')(exchange)
-    else proxy.forward(exchange)
+    if (url!.includes('/changes?')) sockets.set(isStream(url) ? 'stream' : 'catch-up', socket)
+    proxy.forward(exchange)
   }
   const replica = await adapter.open(t, { urls: [proxy.url], tenant: tenant.name })
   for (const moment of ['at the start', 'after a lost connection']) {
-    await waitFor(() => sockets.size === 3, 'all requests')
-    t.strictSame([[...sockets.keys()], new Set(sockets.values()).size], [['catch-up', 'report', 'stream'], 1], moment)
+    await waitFor(() => sockets.size === 2, 'both requests')
     await replica.reached(await tenant.put('key', moment))
+    t.ok(sockets.get('stream') === sockets.get('catch-up'), moment)
     sockets.clear()
     proxy.disconnect()
   }

@@ -6,6 +6,7 @@ import { authority, leaf, PemFolder } from '../../test/support/certificates.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import { keyPair } from '../../test/tls/https.ts'
 import { startSharedNode, testClients, testWriters } from './case.ts'
+import { FaultProxy } from './fault-proxy.ts'
 import { join } from './relay.ts'
 import { Tenant } from './tenant.ts'
 
@@ -13,7 +14,7 @@ const node = await startSharedNode()
 const ca = authority()
 
 /** Opens a proxy that ends TLS. It lists the method of each request, and the mark of its connection. */
-async function openProxy (t: Test) {
+async function openProxy (t: Test, target = node.url) {
   const sockets = new Set<TLSSocket>()
   const marked = new Map<TLSSocket, string>()
   const requests: string[] = []
@@ -26,7 +27,7 @@ async function openProxy (t: Test) {
     },
   }, (socket) => {
     sockets.add(socket)
-    join(socket, node.port)
+    join(socket, Number(new URL(target).port))
     socket.on('data', (data) => {
       const [, method, path] = /^([A-Z]+) (\S+) HTTP/.exec(String(data)) ?? []
       const kind = method === 'GET' ? 'read' : path?.endsWith('/consumers') ? 'report' : 'write'
@@ -49,7 +50,7 @@ async function openProxy (t: Test) {
 
 testClients('lets other callers go first, and starting replicas too when it reconnects', async (t, adapter) => {
   const tenant = await Tenant.create(node)
-  const proxy = await openProxy(t)
+  const proxy = await openProxy(t, (await FaultProxy.open(t, node.url, 'drop')).url)
   const replica = await adapter.open(t, { ...proxy.options, tenant: tenant.name })
   await replica.reached(await tenant.put('key', 1))
   await waitFor(() => proxy.kinds().some((kind) => kind.startsWith('report')), 'a report')

@@ -3,7 +3,7 @@ import type { Consumer, ConsumerReport } from '../../model/consumer.ts'
 import type { TestNode } from '../../test/support/node.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import type { Adapter } from './adapter.ts'
-import { FaultProxy, type Exchange } from './fault-proxy.ts'
+import { FaultProxy, type Exchange, type Upgrades } from './fault-proxy.ts'
 import type { OpenOptions, Replica } from './replica.ts'
 import type { Tenant } from './tenant.ts'
 
@@ -20,6 +20,10 @@ export class Instance {
     this.replica = replica
     this.proxy = proxy
     proxy.seesReports = true
+    proxy.onReport = (report, link) => {
+      this.reports.push(report)
+      link.forward(report)
+    }
     this.connect()
   }
 
@@ -84,6 +88,12 @@ async function hasTrial ({ request: { url, headers }, target }: Exchange): Promi
   return (await response.text()).includes('{"trial":')
 }
 
+interface AddOptions {
+  /** True if the replica takes the place of a picked one that has ended. */
+  isSuccessor?: boolean
+  upgrades?: Upgrades
+}
+
 /** The replicas of one program. The cluster picks the oldest one first. */
 export class Service {
   readonly tenant: Tenant
@@ -97,15 +107,11 @@ export class Service {
     this.#options = options
   }
 
-  /**
-   * Opens a replica, and waits until the node lists it as `current`.
-   *
-   * @param isSuccessor true if the replica takes the place of a picked one that has ended
-   */
-  async add (adapter: Adapter, { isSuccessor = false } = {}): Promise<Instance> {
+  /** Opens a replica, and waits until the node lists it as `current`. */
+  async add (adapter: Adapter, { isSuccessor = false, upgrades }: AddOptions = {}): Promise<Instance> {
     const { node, name } = this.tenant
     const options = this.#options
-    const instance = new Instance(adapter.replica(this.#t), await FaultProxy.open(this.#t, node.url))
+    const instance = new Instance(adapter.replica(this.#t), await FaultProxy.open(this.#t, node.url, upgrades))
     if (isSuccessor) instance.awaitTrial()
     // The names need escapes in the header.
     const identity = { name: 'café & bar', instance: `web+${++this.#count}=🙂` }
