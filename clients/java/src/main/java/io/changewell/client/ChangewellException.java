@@ -58,6 +58,16 @@ public final class ChangewellException extends RuntimeException {
         return new ChangewellException("UNREACHABLE", "The node closed the connection.", null);
     }
 
+    /** The message of HttpClient only describes the state of its parser. */
+    static ChangewellException connectionLost(Throwable cause) {
+        return new ChangewellException("UNREACHABLE", "The connection to the node was lost.", cause);
+    }
+
+    static ChangewellException silence(long seconds) {
+        return new ChangewellException("UNREACHABLE",
+            "The node has not sent any data for " + seconds + " seconds.", null);
+    }
+
     /** Returns the error itself if it is a ChangewellException. Converts errors of the connection. */
     static ChangewellException of(Throwable error) {
         if (error instanceof ChangewellException known) return known;

@@ -16,21 +16,20 @@ final class Follower implements Runnable {
     /** After these errors, the copy must be loaded again from the start. */
     private static final Set<String> RELOAD_CODES =
         Set.of("HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "INHERITANCE_CHANGED");
-    /**
-     * The first report and the request for the members use the connection of the catch-up, and the stream waits for it.
-     * If a node is busy, another connection would take even longer. Both limits start at the end of the catch-up.
-     */
-    private static final long REPORT_MS_MAX = 3_000;
+    /** The stream waits for the request for the members. */
     private static final long LEARN_MS_MAX = 5_000;
+    /** A proxy may ignore the request for a WebSocket. Reports wait for this time. */
+    private static final Duration SOCKET_MAX = Duration.ofSeconds(5);
     /** Changes wait in the old stream for this time. */
     private static final Duration MOVE_MAX = Duration.ofSeconds(1);
     /** On a learnt address, the replica tries to return to a configured URL. The interval doubles. */
     private static final long RETURN_NS_MIN = TimeUnit.SECONDS.toNanos(5);
     private static final long RETURN_NS_MAX = TimeUnit.MINUTES.toNanos(10);
     private static final String MOVE_HEADER = "Changewell-Move";
+    private static final String ACCEPTED_TYPES = "application/x-ndjson, application/json";
 
-    /** The committed data and the trial that a node has sent, and whether its connection is still open. */
-    private record State(Copy committed, Trial trial, boolean isReusable) {}
+    /** The committed data and the trial that a node has sent, and whether it accepts WebSockets. */
+    private record State(Copy committed, Trial trial, boolean offersSocket) {}
 
     private record Leaderless(Node node, ChangewellException problem) {}
 
@@ -174,21 +173,35 @@ final class Follower implements Runnable {
         }
         http.nodes.setCluster(copy.identity.clusterId());
         live.noLeader = null;
+        if (loaded.offersSocket) reporter.hold(SOCKET_MAX);
         if (isReload || !live.hasAccepted(copy, loaded.trial)) offer(copy, loaded.trial);
         else live.publish(old.at(copy.revision), false);
-        CountDownLatch reported = reporter.restart();
         reloadCode = null;
         hasConnected = true;
         isConfirmed = true;
-        long learnEnd = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(LEARN_MS_MAX);
-        if (loaded.isReusable) reported.await(REPORT_MS_MAX, TimeUnit.MILLISECONDS);
-        CountDownLatch learnt = new CountDownLatch(1);
-        Mailbox.THREADS.execute(() -> {
-            findNodes(node);
-            learnt.countDown();
-        });
-        learnt.await(learnEnd - System.nanoTime(), TimeUnit.NANOSECONDS);
-        publishSteps(node, "/changes?tenant=" + id + "&since=", loaded);
+        String path = "/changes?tenant=" + id + "&since=";
+        publishSteps(openStream(node, path, loaded), path, loaded);
+    }
+
+    /** Opens the stream on the connection of the catch-up, and starts the reports. */
+    private Lines openStream(Node node, String path, State start) throws InterruptedException {
+        Copy copy = start.committed;
+        FeedSocket socket = start.offersSocket ? trySocket(node, path, copy) : null;
+        reporter.restart(socket, copy.identity.tenantId());
+        if (socket != null) return socket;
+        if (!start.offersSocket) findNodesInTime(node);
+        return checked(http.send(node, feed(node, path, copy).header(MOVE_HEADER, "able")), copy);
+    }
+
+    /** Returns null after any failure. The request for a plain stream then shows the reason, or passes the proxy. */
+    private FeedSocket trySocket(Node node, String path, Copy copy) throws InterruptedException {
+        try {
+            FeedSocket socket = socket(node, path, copy, "able");
+            http.open(node, socket, SOCKET_MAX);
+            return checked(socket, copy);
+        } catch (ChangewellException failed) {
+            return null;
+        }
     }
 
     /** Makes a changed copy visible if the program accepts it. */
@@ -222,16 +235,17 @@ final class Follower implements Runnable {
                 if (line.edit != null) edits.add(line.edit);
                 if (line.trial != null) trial = readTrial(response, line.trial);
                 if (!line.atEnd) continue;
-                boolean isReusable = response.finish();
+                response.finish();
                 Copy copy = start.apply(edits, line.revision);
                 String clusterId = Objects.requireNonNullElse(response.clusterId(), "");
-                return new State(copy.identity.clusterId() != null ? copy : copy.of(clusterId), trial, isReusable);
+                if (copy.identity.clusterId() == null) copy = copy.of(clusterId);
+                return new State(copy, trial, response.offersSocket());
             }
         }
     }
 
-    /** Reads the feed and publishes each step until the connection ends. */
-    private void publishSteps(Node node, String path, State start) throws InterruptedException {
+    /** Publishes each step until the connection ends, and closes the stream. */
+    private void publishSteps(Lines stream, String path, State start) throws InterruptedException {
         Copy copy = start.committed;
         Trial offered = start.trial;
         // Each stream starts without a trial.
@@ -240,13 +254,11 @@ final class Follower implements Runnable {
         boolean hasWrite = false;
         returnIntervalNs = RETURN_NS_MIN;
         returnTriedAt = System.nanoTime();
-        Response response = http.send(node, feed(node, path, copy).header(MOVE_HEADER, "able"));
         try {
-            check(response, copy);
             while (true) {
-                FeedLine line = next(response);
+                FeedLine line = next(stream);
                 if (line.trial != null) {
-                    trial = readTrial(response, line.trial);
+                    trial = readTrial(stream, line.trial);
                     continue;
                 }
                 if (line.edit != null) edits.add(line.edit);
@@ -270,22 +282,24 @@ final class Follower implements Runnable {
                 if ((hasWrite || hasNewTrial) && (isUrgent || !isEarly)) reporter.request();
                 hasWrite = false;
                 if (!line.atEnd) continue;
-                Response moved = line.move == null ? returnIfDue(path, copy) : move(path, copy, line.move);
+                boolean asSocket = stream instanceof FeedSocket;
+                Lines moved =
+                    line.move == null ? returnIfDue(path, copy, asSocket) : move(path, copy, line.move, asSocket);
                 if (moved == null) continue;
-                response.close();
-                response = moved;
+                reporter.restart(asSocket ? (FeedSocket) moved : null, copy.identity.tenantId());
+                reporter.release(stream);
+                stream = moved;
                 trial = Trial.NONE;
-                reporter.restart();
             }
         } finally {
-            response.close();
+            reporter.release(stream);
         }
     }
 
     /** Like {@link #move}, from a learnt address to a configured URL. */
-    private Response returnIfDue(String path, Copy copy) throws InterruptedException {
+    private Lines returnIfDue(String path, Copy copy, boolean asSocket) throws InterruptedException {
         if (source.clusterId() == null || System.nanoTime() - returnTriedAt < returnIntervalNs) return null;
-        Response moved = move(path, copy, "all");
+        Lines moved = move(path, copy, "all", asSocket);
         if (moved == null) live.log.noteLearntNode(source);
         returnIntervalNs = Math.min(2 * returnIntervalNs, RETURN_NS_MAX);
         returnTriedAt = System.nanoTime();
@@ -293,48 +307,67 @@ final class Follower implements Runnable {
     }
 
     /** Opens a stream on another node, which becomes the current one. Returns null if the replica must stay. */
-    private Response move(String path, Copy copy, String move) throws InterruptedException {
+    private Lines move(String path, Copy copy, String move, boolean asSocket) throws InterruptedException {
         Node node = http.nodes.otherThan(source);
-        Response response = null;
         try {
-            response = http.sendMove(node, feed(node, path, copy).header(MOVE_HEADER, move), MOVE_MAX);
-            // An unread error closes its connection, which the next attempt must not use.
-            if (response.status == 200) {
-                check(response, copy);
-                http.finishMove(node);
-                source = node;
-                return response;
-            }
+            Lines moved = asSocket ? moveSocket(node, path, copy, move) : moveResponse(node, path, copy, move);
+            http.finishMove(node);
+            source = node;
+            return moved;
         } catch (RuntimeException failed) {
             // The node repeats its request.
+            return null;
         }
-        if (response != null) response.close();
-        return null;
     }
 
-    /** Throws ChangewellException if the feed does not continue the copy. */
-    private void check(Response feed, Copy copy) throws InterruptedException {
+    private Lines moveSocket(Node node, String path, Copy copy, String move) throws InterruptedException {
+        FeedSocket socket = socket(node, path, copy, move);
+        http.openMove(node, socket, MOVE_MAX);
+        return checked(socket, copy);
+    }
+
+    private Lines moveResponse(Node node, String path, Copy copy, String move) throws InterruptedException {
+        Response response = http.sendMove(node, feed(node, path, copy).header(MOVE_HEADER, move), MOVE_MAX);
+        if (response.status == 200) return checked(response, copy);
+        // An unread error closes its connection, which the next attempt must not use.
+        response.close();
+        throw ChangewellException.connectionClosed();
+    }
+
+    /** Closes the feed and throws ChangewellException if it does not continue the copy. */
+    private <T extends Lines> T checked(T feed, Copy copy) throws InterruptedException {
+        try {
+            check(feed, copy);
+            return feed;
+        } catch (RuntimeException | InterruptedException error) {
+            feed.close();
+            throw error;
+        }
+    }
+
+    private void check(Lines feed, Copy copy) throws InterruptedException {
         String clusterId = feed.clusterId();
         String expected = copy.identity.clusterId();
         if (clusterId != null && expected != null && !clusterId.equals(expected)) {
             throw new ChangewellException("CLUSTER_CHANGED",
                 "The node belongs to cluster " + clusterId + ", but the copy is from another cluster.", null);
         }
-        if (inherit) feed.checkInherited();
-        if (feed.status != 200) throw feed.problem();
+        if (!(feed instanceof Response response)) return;
+        if (inherit) response.checkInherited();
+        if (response.status != 200) throw response.problem();
     }
 
-    private static Trial readTrial(Response feed, FeedLine.TrialStart start) throws InterruptedException {
+    private static Trial readTrial(Lines feed, FeedLine.TrialStart start) throws InterruptedException {
         List<String> lines = new ArrayList<>();
         while (lines.size() < start.changes()) lines.add(nextText(feed));
         return start.id() == null ? Trial.NONE : new Trial(start.id(), lines);
     }
 
-    private static FeedLine next(Response feed) throws InterruptedException {
+    private static FeedLine next(Lines feed) throws InterruptedException {
         return FeedLine.parse(nextText(feed));
     }
 
-    private static String nextText(Response feed) throws InterruptedException {
+    private static String nextText(Lines feed) throws InterruptedException {
         String line = feed.next();
         if (line == null) throw ChangewellException.connectionClosed();
         return line;
@@ -342,18 +375,31 @@ final class Follower implements Runnable {
 
     /** @param path ends with {@code since=} */
     private HttpRequest.Builder feed(Node node, String path, Copy since) {
-        HttpRequest.Builder request = request(node, path + since.revision + (inherit ? "&inherit=true" : ""));
+        return feedRequest(node, path + since.revision).header("Accept", ACCEPTED_TYPES);
+    }
+
+    /**
+     * If a proxy drops {@code Upgrade}, HttpClient reads the whole response before it fails. Without {@code Accept},
+     * this response is a page, and the limit keeps it short.
+     */
+    private FeedSocket socket(Node node, String path, Copy since, String move) {
+        HttpRequest.Builder request = feedRequest(node, path + since.revision + "&limit=1").header(MOVE_HEADER, move);
+        return new FeedSocket(request.build(), reporter::reschedule);
+    }
+
+    private HttpRequest.Builder feedRequest(Node node, String path) {
+        HttpRequest.Builder request = request(node, path + (inherit ? "&inherit=true" : ""));
         boolean takesTrials = live.consumer != null && !live.consumer.isJob;
         if (takesTrials) request.header(ConsumerState.TRIALS_HEADER, live.consumer.announcement());
         return request;
     }
 
     private Response get(Node node, String path) throws InterruptedException {
-        return http.send(node, request(node, path));
+        return http.send(node, request(node, path).header("Accept", ACCEPTED_TYPES));
     }
 
     private HttpRequest.Builder request(Node node, String path) {
-        var request = http.request(node, path).header("Accept", "application/x-ndjson, application/json");
+        HttpRequest.Builder request = http.request(node, path);
         return live.consumer == null ? request : request.header(ConsumerState.ID_HEADER, live.consumer.id);
     }
 
@@ -373,6 +419,15 @@ final class Follower implements Runnable {
             if (isSameCluster && problem.code().equals("TENANT_NOT_FOUND")) live.clear(Status.State.GONE, problem);
             throw problem;
         }
+    }
+
+    private void findNodesInTime(Node node) throws InterruptedException {
+        CountDownLatch learnt = new CountDownLatch(1);
+        Mailbox.THREADS.execute(() -> {
+            findNodes(node);
+            learnt.countDown();
+        });
+        learnt.await(LEARN_MS_MAX, TimeUnit.MILLISECONDS);
     }
 
     /** Learns the addresses of the members. Nodes up to 0.4.0 do not send them in their streams. */

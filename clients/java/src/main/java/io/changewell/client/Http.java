@@ -64,8 +64,17 @@ final class Http {
 
     /** Like {@link #send}, but on a new connection to a configured node, and without a repetition. */
     Response sendMove(Node node, HttpRequest.Builder request, Duration timeout) throws InterruptedException {
+        return sendOnce(spare(), node, request, timeout);
+    }
+
+    /** Like {@link #open}, but on a new connection to a configured node. */
+    void openMove(Node node, FeedSocket socket, Duration timeout) throws InterruptedException {
+        open(spare(), node, socket, timeout);
+    }
+
+    private Tls spare() {
         if (spare == null) spare = tls.separate();
-        return sendOnce(spare, node, request, timeout);
+        return spare;
     }
 
     /** Leaves the earlier connections after a move. HttpClient cannot close idle ones, so their node does. */
@@ -114,12 +123,16 @@ final class Http {
         return token instanceof TokenFile ? 1000 : 30_000;
     }
 
+    /** Returns the current token, or null if there is none or the request has it. */
+    String tokenNewerThan(HttpRequest request) {
+        String current = tokenOrNull();
+        return request.headers().allValues("Authorization").contains("Bearer " + current) ? null : current;
+    }
+
     /** After a 401, closes the response and returns true if the request can be repeated with a newer token. */
     private boolean renewToken(HttpRequest.Builder request, Response response) {
-        String current = response.status == 401 ? tokenOrNull() : null;
-        if (current == null || request.build().headers().allValues("Authorization").contains("Bearer " + current)) {
-            return false;
-        }
+        String current = response.status == 401 ? tokenNewerThan(request.build()) : null;
+        if (current == null) return false;
         response.close();
         request.setHeader("Authorization", "Bearer " + current);
         return true;
@@ -160,6 +173,20 @@ final class Http {
         Duration timeout = HEADERS_MAX.minus(CONNECT_MAX).plus(connectMax(node));
         Response response = sendOnce(tls, node, request, timeout);
         return renewToken(request, response) ? sendOnce(tls, node, request, timeout) : response;
+    }
+
+    /** Opens a WebSocket, which the caller must close. Throws ChangewellException after any other response. */
+    void open(Node node, FeedSocket socket, Duration timeout) throws InterruptedException {
+        open(tls, node, socket, timeout);
+    }
+
+    private void open(Tls clients, Node node, FeedSocket socket, Duration timeout) throws InterruptedException {
+        checkCluster(node, timeout);
+        try {
+            socket.open(clients.client(node, mark, connectMax(node)), timeout);
+        } catch (ExecutionException | TimeoutException error) {
+            throw explain(node, error);
+        }
     }
 
     private Duration connectMax(Node node) {

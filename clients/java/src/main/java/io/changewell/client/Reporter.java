@@ -3,8 +3,8 @@ package io.changewell.client;
 import io.changewell.client.ConsumerState.Ending;
 import io.changewell.client.ConsumerState.Report;
 import java.net.http.HttpRequest.BodyPublishers;
+import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
@@ -32,13 +32,16 @@ final class Reporter {
     /** The state that a report describes. The rejection is null if the copy is the visible one. */
     private record Subject(Copy copy, Rejection rejection, Rejection trialRejection) {}
 
+    /** A WebSocket takes only the reports for the tenant of its stream. */
+    private record Outlet(FeedSocket socket, String tenantId) {}
+
     private final Http http;
     private final LiveCopy live;
     private Future<?> timer = CompletableFuture.completedFuture(null);
     /** The last request. */
     private CompletableFuture<Void> request = CompletableFuture.completedFuture(null);
-    /** Opens after the first report since the last restart. */
-    private CountDownLatch reported = new CountDownLatch(0);
+    /** Null unless the stream is a WebSocket. */
+    private volatile Outlet outlet;
     private boolean isSending;
     private boolean isDue;
     private boolean isClosing;
@@ -69,21 +72,41 @@ final class Reporter {
         if (!isSending) schedule();
     }
 
+    /** Delays reports until the next restart, or for this time. They would otherwise open a second connection. */
+    synchronized void hold(Duration timeout) {
+        if (live.consumer == null || isClosing) return;
+        // The program can end before the first report.
+        addExitHook();
+        notBeforeMs = nowMs() + timeout.toMillis();
+        if (!isSending) schedule();
+    }
+
     /**
      * Reports at once on a new connection. The delays and the open request belong to the earlier one.
      *
-     * @return a latch that opens after this report, unless the reporter closes or restarts first
+     * @param socket null if the stream is not a WebSocket
      */
-    synchronized CountDownLatch restart() {
-        if (live.consumer == null || isClosing) return new CountDownLatch(0);
-        reported = new CountDownLatch(1);
+    synchronized void restart(FeedSocket socket, String tenantId) {
+        if (live.consumer == null || isClosing) return;
+        outlet = socket == null ? null : new Outlet(socket, tenantId);
         failures = 0;
         notBeforeMs = nowMs();
         isDue = true;
         isOutdated = isSending;
         if (sender != null) sender.interrupt();
         if (!isSending) schedule();
-        return reported;
+    }
+
+    /** Handles an answer on a WebSocket. */
+    synchronized void reschedule(double reportSeconds) {
+        setInterval(reportSeconds);
+        if (!isSending) schedule();
+    }
+
+    /** Closes a stream. A WebSocket stays open while a goodbye waits for its answer. */
+    synchronized void release(Lines stream) {
+        if (last != null && stream instanceof FeedSocket) last.thenRun(stream::close);
+        else stream.close();
     }
 
     /** Says goodbye while the JVM ends. */
@@ -149,35 +172,44 @@ final class Reporter {
         if (isSending || isClosing) return;
         isDue = false;
         Subject subject = subject();
-        CountDownLatch done = reported;
-        if (subject == null) {
-            done.countDown();
-            return;
-        }
+        if (subject == null) return;
         isSending = true;
         notBeforeMs = nowMs() + GAP_MS;
-        if (!hasExitHook) ExitHook.add(this);
-        hasExitHook = true;
+        addExitHook();
         request = CompletableFuture.runAsync(() -> {
             synchronized (this) {
                 sender = Thread.currentThread();
             }
             send(subject, Ending.NONE);
-            done.countDown();
         }, Mailbox.THREADS);
     }
 
-    /** Returns true if the node has accepted the report. */
+    private void addExitHook() {
+        if (!hasExitHook) ExitHook.add(this);
+        hasExitHook = true;
+    }
+
+    /** Returns false if the report has failed. */
     private boolean send(Subject subject, Ending ending) {
-        String path = "/tenants/" + Http.escape(subject.copy.identity.tenantId()) + "/consumers";
+        String tenantId = subject.copy.identity.tenantId();
+        String path = "/tenants/" + Http.escape(tenantId) + "/consumers";
         Report report = live.consumer.report(subject.copy.revision, subject.rejection, subject.trialRejection, ending);
         try {
-            succeeded(postWithFallback(path, report));
+            succeeded(sendOnSocket(tenantId, report, ending) ? 0 : postWithFallback(path, report));
             return true;
         } catch (RuntimeException | InterruptedException error) {
             failed(ChangewellException.of(error));
             return false;
         }
+    }
+
+    /** Returns false if the report needs a request. */
+    private boolean sendOnSocket(String tenantId, Report report, Ending ending) throws InterruptedException {
+        Outlet to = outlet;
+        if (to == null || !to.tenantId.equals(tenantId)) return false;
+        // With a new token, the consumer stays listed when the token of its stream is revoked.
+        if (http.tokenNewerThan(to.socket.request) != null) return false;
+        return ending == Ending.NONE ? to.socket.send(report.json()) : to.socket.sendGoodbye(report.json());
     }
 
     /** The next report has all members again, because it can reach a newer node. */
@@ -202,8 +234,12 @@ final class Reporter {
         }
     }
 
-    private synchronized void succeeded(double reportSeconds) {
+    private void setInterval(double reportSeconds) {
         if (reportSeconds > 0) intervalMs = (long) Math.min(INTERVAL_MS_MAX, reportSeconds * 1000);
+    }
+
+    private synchronized void succeeded(double reportSeconds) {
+        setInterval(reportSeconds);
         isSupported = true;
         failures = 0;
         endRequest();

@@ -19,10 +19,9 @@ import java.util.concurrent.TimeUnit;
  * A response that can stay open. HttpClient has no timeout for the body of a response, so this class detects dead
  * connections.
  */
-final class Response implements BodySubscriber<Response>, AutoCloseable {
+final class Response implements BodySubscriber<Response>, Lines {
     private static final Object END = new Object();
     private static final long HEARTBEAT_SECONDS_DEFAULT = 15;
-    private static final long HEARTBEAT_GRACE_SECONDS = 10;
 
     final int status;
     private final HttpHeaders headers;
@@ -40,8 +39,8 @@ final class Response implements BodySubscriber<Response>, AutoCloseable {
         headers = head.headers();
     }
 
-    /** Returns the cluster that sent the response, or null if it does not come from a node. */
-    String clusterId() {
+    @Override
+    public String clusterId() {
         return headers.firstValue("Changewell-Cluster-Id").orElse(null);
     }
 
@@ -73,13 +72,13 @@ final class Response implements BodySubscriber<Response>, AutoCloseable {
         return headers.firstValue("Connection").orElse("").equalsIgnoreCase("close");
     }
 
-    /**
-     * Waits for the next line.
-     *
-     * @return the line without its end, or null at the end of the response
-     * @throws ChangewellException if the connection fails, or if nothing arrives for longer than the heartbeat interval
-     */
-    String next() throws InterruptedException {
+    /** Returns true if the node accepts WebSockets, and sends the members in its streams. */
+    boolean offersSocket() {
+        return headers.firstValue("Changewell-WebSocket").orElse("").equals("true");
+    }
+
+    @Override
+    public String next() throws InterruptedException {
         int end;
         while ((end = lines.indexOf('\n', position)) < 0) {
             if (receive()) continue;
@@ -113,14 +112,8 @@ final class Response implements BodySubscriber<Response>, AutoCloseable {
             + headers.firstValueAsLong("Changewell-Heartbeat-Seconds").orElse(HEARTBEAT_SECONDS_DEFAULT);
         subscription.join().request(1);
         Object next = received.poll(silenceMaxSeconds, TimeUnit.SECONDS);
-        if (next == null) {
-            throw new ChangewellException("UNREACHABLE",
-                "The node has not sent any data for " + silenceMaxSeconds + " seconds.", null);
-        }
-        if (next instanceof Throwable error) {
-            // The message of HttpClient only describes the state of its parser.
-            throw new ChangewellException("UNREACHABLE", "The connection to the node was lost.", error);
-        }
+        if (next == null) throw ChangewellException.silence(silenceMaxSeconds);
+        if (next instanceof Throwable error) throw ChangewellException.connectionLost(error);
         if (next == END) {
             // The next call must not wait.
             received.add(END);
@@ -130,13 +123,12 @@ final class Response implements BodySubscriber<Response>, AutoCloseable {
         return true;
     }
 
-    /** Reads the end of a stream that the node ends itself. Returns true if the next request can use the connection. */
-    boolean finish() throws InterruptedException {
+    /** Reads the end of a stream that the node ends itself, so that the next request can use the connection. */
+    void finish() throws InterruptedException {
         try {
-            return headers.firstValue("Preference-Applied").orElse("").equals("until-end") && next() == null;
+            if (headers.firstValue("Preference-Applied").orElse("").equals("until-end")) next();
         } catch (ChangewellException lost) {
             // The data is complete.
-            return false;
         }
     }
 
