@@ -1,0 +1,70 @@
+/* Compares the work of requests with the recorded figures. See "Budget" in CONTRIBUTING.md. */
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { parseArgs } from 'node:util'
+import { buildProject, runWithChildren } from '../children.ts'
+import { count, type Figures } from './count.ts'
+import { counters, type Counts } from './counted-node.ts'
+import { operations } from './operations.ts'
+
+const tolerancePercent = 5
+const file = new URL('recorded.json', import.meta.url)
+const major = process.versions.node.split('.')[0]!
+
+const usage = `Usage: npm run budget -- [--record] [--dist DIR] [OPERATION...]
+
+  --record    write the figures for this major version of Node.js to bench/budget/recorded.json
+  --dist DIR  count another build
+  OPERATION   ${Object.keys(operations).join(', ')}`
+
+const { values: options, positionals } = parseArgs({
+  options: { record: { type: 'boolean' }, dist: { type: 'string' }, help: { type: 'boolean' } },
+  allowPositionals: true,
+})
+
+await runWithChildren(async () => {
+  const names = positionals.length > 0 ? positionals : Object.keys(operations)
+  if (options.help === true || !names.every((name) => Object.hasOwn(operations, name))) {
+    console.log(usage)
+    return options.help === true ? 0 : 2
+  }
+  if (!existsSync('/proc/self/io')) {
+    console.log('Skipped: the budget needs /proc/PID/io of Linux.')
+    return 0
+  }
+  const dist = buildProject(options.dist)
+  const figures: Figures = {}
+  for (const size of [1, 3] as const) {
+    const selected = names.filter((name) => operations[name]!.nodes === size)
+    if (selected.length > 0) Object.assign(figures, await count(dist, size, selected))
+  }
+  console.table(figures)
+
+  const recorded = JSON.parse(readFileSync(file, 'utf8')) as Record<string, Figures>
+  if (options.record === true) {
+    recorded[major] = { ...recorded[major], ...figures }
+    // One line for each operation.
+    writeFileSync(file, JSON.stringify(recorded, null, 2).replace(/\s+("[a-z]+": [\d.]+|(?<=\d\s+)})/g, ' $1') + '\n')
+    return 0
+  }
+  const budget = recorded[major]
+  if (budget === undefined) {
+    console.log(`Not compared: Node.js ${major} has no recorded figures. Add them with: npm run budget -- --record`)
+    return 0
+  }
+  const failures = names.map((name) => deviationsOf(name, figures[name]!, budget[name])).filter((lines) => lines.length > 0)
+  if (failures.length > 0) {
+    console.log(`Failures:\n${failures.flat().join('\n')}`)
+    console.log('Remove a new cost. To keep a gain or an intended cost, run "npm run budget -- --record" on each recorded version of Node.js.')
+  }
+  console.log(`${names.length - failures.length} passed, ${failures.length} failed`)
+  return failures.length > 0 ? 1 : 0
+})
+
+function deviationsOf (name: string, counts: Counts, budget: Counts | undefined): string[] {
+  if (budget === undefined) return [`${name}: no recorded figures for Node.js ${major}`]
+  return counters.flatMap((counter) => {
+    const [before, now] = [budget[counter], counts[counter]]
+    if (Math.abs(now - before) <= before * tolerancePercent / 100) return []
+    return `${name}: ${counter} ${now > before ? 'rose' : 'fell'} from ${before} to ${now}, by more than ${tolerancePercent}%`
+  })
+}

@@ -1,0 +1,58 @@
+/*
+ * Node.js loads this file before a node. It counts the work of the main thread.
+ * `counted-node.ts` sends one command at a time to a socket beside the data directory, and gets a line of JSON.
+ */
+import { Session } from 'node:inspector'
+import { createServer } from 'node:net'
+import { getHeapStatistics, promiseHooks } from 'node:v8'
+import { flush, pause, resume } from './timers.js'
+
+let promises = 0
+promiseHooks.onInit(() => { promises++ })
+
+// This session has no port, and calls its callbacks synchronously.
+const session = new Session()
+// Followers only pause their timers. They run without `--expose-gc`, and start faster without coverage.
+if (globalThis.gc !== undefined) {
+  session.connect()
+  session.post('Profiler.enable')
+  session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true })
+}
+
+/** Returns how many functions, branches and loop bodies have run since the last call, without those of Node.js. */
+function takeBlocks () {
+  let blocks = 0
+  session.post('Profiler.takePreciseCoverage', (error, coverage) => {
+    if (error) throw error
+    for (const { url, functions } of coverage.result) {
+      if (url.startsWith('node:') || url.includes('/bench/budget/')) continue
+      for (const { count } of functions.flatMap(({ ranges }) => ranges)) blocks += count
+    }
+  })
+  return blocks
+}
+
+let startBytes = 0
+
+const commands = {
+  pause,
+  flush,
+  resume,
+  start () {
+    takeBlocks()
+    // The young generation now has room for all objects until `stop`, so the heap only grows.
+    globalThis.gc({ type: 'minor' })
+    promises = 0
+    startBytes = getHeapStatistics().used_heap_size
+  },
+  stop () {
+    const bytes = getHeapStatistics().used_heap_size - startBytes
+    return { bytes, promises, blocks: takeBlocks() }
+  },
+}
+
+createServer((socket) => {
+  socket.on('data', (name) => socket.write(`${JSON.stringify(commands[name]() ?? null)}\n`))
+  // A node with paused timers cannot shut down.
+  socket.on('close', () => process.kill(process.pid, 'SIGKILL'))
+}).listen(`${process.env.CHANGEWELL_DATA_DIR}.probe`).unref()
