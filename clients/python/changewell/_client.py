@@ -1,17 +1,16 @@
-import _socket
 import json
 import math
 import secrets
-import selectors
 import socket
 import ssl
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
-from typing import Any, Literal
+from typing import Any, Literal, NamedTuple
 
 from ._address import Address
+from ._channel import drop, is_readable, shut_down
 from ._credentials import Certificates, Token
 from ._error import ChangewellError
 from ._nodes import Nodes
@@ -29,6 +28,15 @@ _HEARTBEAT_SECONDS_DEFAULT = 15
 _HEARTBEAT_GRACE_SECONDS = 10
 _RETRY_AFTER_SECONDS_MAX = 300
 _DOCUMENT_BYTES_MAX = 1 << 20
+
+
+class Exchange(NamedTuple):
+    """A response, and what a WebSocket needs of its request."""
+
+    response: HTTPResponse
+    channel: socket.socket
+    token: str
+    deadline: float
 
 
 class Client:
@@ -55,8 +63,8 @@ class Client:
         self, path: str, body: object = None, thread: Thread = "follower", seconds: float = math.inf
     ) -> Any:
         """Return a parsed response. A request with a body is a POST."""
-        with self.send(path, {"Accept": "application/json"}, body, thread, seconds) as response:
-            return json.loads(response.read(_DOCUMENT_BYTES_MAX))
+        with self.send(path, {"Accept": "application/json"}, body, thread, seconds) as exchange:
+            return json.loads(exchange.response.read(_DOCUMENT_BYTES_MAX))
 
     @contextmanager
     def send(
@@ -67,7 +75,7 @@ class Client:
         thread: Thread = "follower",
         seconds: float = math.inf,
         node: Address | None = None,
-    ) -> Iterator[HTTPResponse]:
+    ) -> Iterator[Exchange]:
         """Yield a successful response, which fails if the node misses a heartbeat.
 
         `seconds` limits the time for connecting and for the headers.
@@ -100,10 +108,9 @@ class Client:
                 raise ChangewellError("UNREACHABLE", message) from None
             if response.status >= 300:
                 raise _error_of(response)
-            heartbeat = _seconds_in(response, "Changewell-Heartbeat-Seconds") or _HEARTBEAT_SECONDS_DEFAULT
-            if body is None:
-                channel.settimeout(heartbeat + _HEARTBEAT_GRACE_SECONDS)
-            yield response
+            if body is None and response.status != 101:
+                channel.settimeout(silence_limit(_seconds_in(response, "Changewell-Heartbeat-Seconds")))
+            yield Exchange(response, channel, token, deadline)
             if response.isclosed() and not response.will_close:
                 self._kept[thread] = (node, connection)
                 closing.pop_all()
@@ -112,7 +119,8 @@ class Client:
         """Return the connection of the last request if it is still usable, or else a new one."""
         if thread in self._kept:
             kept_node, connection = self._kept[thread]
-            if kept_node == node and not _has_ended(connection):
+            # An idle connection becomes readable when the other side closes it.
+            if kept_node == node and not is_readable(connection.sock, 0):
                 del self._kept[thread]
                 return connection
         self.close_kept(thread)
@@ -153,11 +161,13 @@ class Client:
     def close(self) -> None:
         """End the requests of all threads."""
         self._is_closed = True
-        _shut_down(self._sockets)
+        for channel in self._sockets.copy():
+            shut_down(channel)
 
     def abort_report(self) -> None:
         """End an open report, which may be waiting for a node that is frozen."""
-        _shut_down(self._reporting)
+        for channel in self._reporting.copy():
+            shut_down(channel)
 
     def become_own_consumer(self) -> None:
         """Until this call, nodes count the streams of a forked child as those of its parent."""
@@ -169,8 +179,7 @@ class Client:
         self._kept = {}
         self._reporting = set()
         while self._sockets:
-            with suppress(OSError, TypeError):
-                _socket.socket.close(_plain(self._sockets.pop()))
+            drop(self._sockets.pop())
 
 
 def _check_cluster(connection: HTTPConnection, cluster_id: str) -> None:
@@ -188,18 +197,9 @@ def _until(deadline: float, seconds_max: float) -> float:
     return min(max(deadline - time.monotonic(), 0.001), seconds_max)
 
 
-def _shut_down(channels: set[socket.socket]) -> None:
-    for channel in channels.copy():
-        with suppress(OSError, TypeError):
-            _socket.socket.shutdown(_plain(channel), socket.SHUT_RDWR)
-
-
-def _plain(channel: socket.socket) -> Any:
-    """Return the socket for the methods of the base class, which raise TypeError if gevent has closed it.
-
-    The methods of SSLSocket and of gevent change state that belongs to another thread.
-    """
-    return getattr(channel, "_sock", channel)
+def silence_limit(heartbeat_seconds: float | None) -> float:
+    """Return the seconds after which a silent stream counts as lost."""
+    return (heartbeat_seconds or _HEARTBEAT_SECONDS_DEFAULT) + _HEARTBEAT_GRACE_SECONDS
 
 
 def from_document(document: Any) -> ChangewellError:
@@ -215,13 +215,6 @@ def inheritance_unsupported() -> ChangewellError:
         "A proxy must forward the response header Changewell-Inherit."
     )
     return ChangewellError("INHERITANCE_UNSUPPORTED", message, 400)
-
-
-def _has_ended(idle: HTTPConnection) -> bool:
-    """An idle connection becomes readable when the other side closes it."""
-    with selectors.DefaultSelector() as selector:
-        selector.register(idle.sock, selectors.EVENT_READ)
-        return bool(selector.select(0))
 
 
 def _error_of(response: HTTPResponse) -> ChangewellError:

@@ -1,15 +1,12 @@
 import json
 from collections.abc import Iterator
 from datetime import datetime, timezone
-from http.client import HTTPResponse
 from itertools import islice
 from typing import Any, NamedTuple
 
 from ._client import from_document
 from ._error import ChangewellError
 from ._snapshot import NO_TRIAL, Draft, Snapshot, Trial, Value
-
-_LINE_BYTES_MAX = 256 << 20
 
 
 class Progress(NamedTuple):
@@ -33,13 +30,13 @@ class Progress(NamedTuple):
     """The snapshot was loaded from revision 0."""
 
 
-def read_feed(response: HTTPResponse, base: Snapshot, earlier_trial: Trial) -> Iterator[Progress]:
+def read_feed(texts: Iterator[str], base: Snapshot, earlier_trial: Trial) -> Iterator[Progress]:
     """Apply a stream of changes, and yield each complete state. The end of the stream is an error.
 
     Each stream starts without a trial. `earlier_trial` only shows whether the first state changes it.
     """
     draft, has_write, trial = Draft(base), False, NO_TRIAL
-    lines = map(_parse, _lines_of(response))
+    lines = map(_parse, texts)
     for head, text in lines:
         if "trial" in head:
             trial = Trial(head["trial"]["id"], tuple(islice(lines, head["trial"]["changes"])))
@@ -71,18 +68,6 @@ def _parse(line: str) -> tuple[dict[str, Any], str]:
     if "problem" in head:
         raise from_document(head["problem"])
     return head, text or "null"
-
-
-def _lines_of(response: HTTPResponse) -> Iterator[str]:
-    # The method readline of a chunked response is several times slower.
-    pending = bytearray()
-    while chunk := response.read1(1 << 16):
-        pending += chunk
-        if b"\n" in chunk:
-            lines, _, pending = pending.rpartition(b"\n")
-            yield from lines.decode().split("\n")
-        elif len(pending) > _LINE_BYTES_MAX:
-            raise ValueError("a line of the feed is too long")
 
 
 def apply_change(draft: Draft, head: dict[str, Any], text: str) -> None:

@@ -3,25 +3,28 @@ import math
 import random
 import time
 from collections.abc import Iterator
-from contextlib import AbstractContextManager, ExitStack, contextmanager, nullcontext, suppress
+from contextlib import ExitStack, closing, contextmanager, nullcontext, suppress
 from dataclasses import replace
-from http.client import HTTPException, HTTPResponse
+from http.client import HTTPException
 
 from ._address import Address
-from ._client import CLUSTER_HEADER, Client, inheritance_unsupported
+from ._client import Client, inheritance_unsupported
 from ._error import ChangewellError, is_denial, log, problem_of
 from ._feed import Progress, read_feed
 from ._reporter import Reporter
 from ._snapshot import NO_TRIAL, Origin, Snapshot, has_copy
 from ._state import State
+from ._stream import SocketStream, Stream, stream_of
 from ._target import Target
 from ._trial import without_trial
+from ._websocket import upgrade_headers
 
 _RELOAD_CODES = ("HISTORY_GONE", "REVISION_LOST", "RIGHTS_CHANGED", "INHERITANCE_CHANGED")
 _RETRY_SECONDS_MAX = 30
 _DENIED_RETRY_SECONDS_MAX = 300  # A denial usually remains until an administrator acts.
 _MOVE_SECONDS_MAX = 1  # Changes wait in the old stream for this time.
 _LEARN_SECONDS_MAX = 5  # The stream waits for the request for the members.
+_SOCKET_SECONDS_MAX = 5  # A proxy may ignore the request for a WebSocket. Reports wait for this time.
 # A firewall can drop all packets to a learnt address, so it gets only the limit of a pause, or this time.
 _LEARNT_CONNECT_SECONDS_MIN = 2
 # On a learnt address, the replica tries to return to a configured URL. The interval doubles.
@@ -147,19 +150,33 @@ class Follower:
                 raise
 
     def _follow(self, base: Snapshot) -> None:
-        at, nodes = self._catch_up(base), self._client.nodes
+        at, has_sockets = self._catch_up(base)
         self._return_seconds, self._return_tried_at = _RETURN_SECONDS_MIN, time.monotonic()
-        self._learn_members()
-        with ExitStack() as stream:
-            response = stream.enter_context(self._open_history(at.snapshot, "able"))
+        with ExitStack() as stack:
+            stream = self._arrive(stack, at, has_sockets)
             while True:
-                for progress in read_feed(response, at.snapshot, at.trial):
+                for progress in read_feed(stream.lines(), at.snapshot, at.trial):
                     self._state.advance(progress)
                     if progress.members is not None:
-                        nodes.learn(progress.snapshot._origin.cluster_id, progress.members)
-                    if moved := self._move_if_due(stream, progress):
-                        response, at = moved, progress
+                        self._client.nodes.learn(progress.snapshot._origin.cluster_id, progress.members)
+                    if moved := self._move_if_due(stack, progress, isinstance(stream, SocketStream)):
+                        stream, at = moved, progress
                         break
+
+    def _arrive(self, stack: ExitStack, end: Progress, has_sockets: bool) -> Stream:
+        """Make the replica current with the end of its catch-up, and open the stream on that connection."""
+        head = end.snapshot
+        if has_sockets:
+            # The first report would otherwise open a second connection.
+            with self._reporter.held() if self._reporter else nullcontext():
+                self._state.advance(end)
+                # Some proxies refuse an upgrade instead of ignoring it.
+                with suppress(Exception):
+                    return stack.enter_context(self._open_history(head, "able", True, _SOCKET_SECONDS_MAX))
+        else:
+            self._state.advance(end)
+            self._learn_members()
+        return stack.enter_context(self._open_history(head, "able", False))
 
     def _learn_members(self) -> None:
         """Nodes up to 0.4.0 do not send the members in their streams."""
@@ -170,15 +187,15 @@ class Follower:
             addresses = [member["apiAddress"] for member in cluster["members"]]
             self._client.nodes.learn(cluster["clusterId"], addresses)
 
-    def _move_if_due(self, stream: ExitStack, at: Progress) -> HTTPResponse | None:
+    def _move_if_due(self, stack: ExitStack, at: Progress, as_socket: bool) -> Stream | None:
         """Move if the node asks for it, or to return from a learnt address."""
         node = self._client.nodes.current
         if at.move:
-            return self._move(stream, at.snapshot, at.move)
+            return self._move(stack, at.snapshot, at.move, as_socket)
         is_due = time.monotonic() >= self._return_tried_at + self._return_seconds
         if not (is_due and at.at_end and node.cluster_id):
             return None
-        moved = self._move(stream, at.snapshot, "all")
+        moved = self._move(stack, at.snapshot, "all", as_socket)
         self._return_seconds = min(2 * self._return_seconds, _RETURN_SECONDS_MAX)
         self._return_tried_at = time.monotonic()
         if moved is None and not self._has_warned_of_urls and not self._state.closed.is_set():
@@ -191,52 +208,63 @@ class Follower:
             )
         return moved
 
-    def _move(self, stream: ExitStack, head: Snapshot, move: str) -> HTTPResponse | None:
+    def _move(self, stack: ExitStack, head: Snapshot, move: str, as_socket: bool) -> Stream | None:
         """Replace the stream with one from another node. Return None if the replica must stay."""
         # Behind a load balancer, only a new connection can reach another node.
         self._client.close_kept("follower")
         node, attempt = self._client.nodes.other(), ExitStack()
         try:
-            response = attempt.enter_context(self._open_history(head, move, _MOVE_SECONDS_MAX, node))
+            stream = attempt.enter_context(self._open_history(head, move, as_socket, _MOVE_SECONDS_MAX, node))
         except Exception:
             return None
-        stream.close()
-        stream.enter_context(attempt)
+        stack.close()
+        stack.enter_context(attempt)
         self._client.nodes.use(node)
         if not self._state.left.is_set():
             self._client.abort_report()
         self._state.report_now.set()
         self._state.report_due.set()
-        return response
+        return stream
 
+    @contextmanager
     def _open_history(
-        self, head: Snapshot, move: str, seconds: float = math.inf, node: Address | None = None
-    ) -> AbstractContextManager[HTTPResponse]:
+        self,
+        head: Snapshot,
+        move: str,
+        as_socket: bool,
+        seconds: float = math.inf,
+        node: Address | None = None,
+    ) -> Iterator[Stream]:
         path = f"/changes?tenant={head._origin.tenant_id}&since={head.revision}"
-        return self._open(path, head, {"Changewell-Move": move}, seconds, node)
+        headers = {"Changewell-Move": move} | (upgrade_headers() if as_socket else {})
+        with self._open(path, head, headers, seconds, node) as stream:
+            if self._reporter:
+                self._reporter.use(stream, head._origin.tenant_id)
+            yield stream
 
     def _load(self, base: Snapshot) -> tuple[Progress, bool]:
         """Read the feed of the tenant, which is complete even if old history was deleted.
 
-        Return its end, and whether the connection is still open.
+        Return its end, and whether the node accepts WebSockets.
         """
         cluster_id, tenant_id = base._origin
         path = f"/tenants/{tenant_id}/changes?since={base.revision}"
-        with self._open(path, base, {"Prefer": "until-end"}) as response:
-            cluster_id = response.getheader(CLUSTER_HEADER, cluster_id)
-            base = self._state.adopt(replace(base, _origin=Origin(cluster_id, tenant_id)))
+        with self._open(path, base, {"Prefer": "until-end"}) as stream:
+            base = self._state.adopt(
+                replace(base, _origin=Origin(stream.cluster_id or cluster_id, tenant_id))
+            )
             # Only the end of this feed is a consistent state.
-            feed = read_feed(response, base, self._state.snapshot._trial)
+            feed = read_feed(stream.lines(), base, self._state.snapshot._trial)
             end = next(progress for progress in feed if progress.at_end)
-            is_reusable = response.getheader("Preference-Applied") == "until-end"
-            if is_reusable:
+            if stream.response.getheader("Preference-Applied") == "until-end":
                 # The next request can use the connection of a complete response.
                 with suppress(OSError, HTTPException):
-                    response.read(1)
-        return end, is_reusable
+                    stream.response.read(1)
+        return end, stream.response.getheader("Changewell-WebSocket") == "true"
 
-    def _catch_up(self, base: Snapshot) -> Progress:
-        end, is_reusable = self._load(base)
+    def _catch_up(self, base: Snapshot) -> tuple[Progress, bool]:
+        """Like `_load`, for the first state of a connection."""
+        end, has_sockets = self._load(base)
         cluster_id = end.snapshot._origin.cluster_id
         # A node that is behind must not replace a newer copy. Only a restore can lower the revision.
         known, revision = self._state.snapshot, end.snapshot.revision
@@ -251,9 +279,7 @@ class Follower:
         if self._has_connected:
             self._client.abort_report()
         self._has_connected = True
-        with self._reporter.reporting_first() if self._reporter and is_reusable else nullcontext():
-            self._state.advance(end._replace(is_first=True, is_reload=base.revision == 0))
-        return end
+        return end._replace(is_first=True, is_reload=base.revision == 0), has_sockets
 
     @contextmanager
     def _open(
@@ -263,7 +289,7 @@ class Follower:
         headers: dict[str, str],
         seconds: float = math.inf,
         node: Address | None = None,
-    ) -> Iterator[HTTPResponse]:
+    ) -> Iterator[Stream]:
         """Start a stream, unless the node belongs to another cluster."""
         if self._state.inherit:
             path += "&inherit=true"
@@ -271,11 +297,14 @@ class Follower:
             headers["Changewell-Trials"] = self._announcement
         headers["Accept"] = "application/x-ndjson"
         try:
-            with self._client.send(path, headers, seconds=seconds, node=node) as response:
-                _check_cluster(response.getheader(CLUSTER_HEADER, ""), base)
-                if self._state.inherit and response.getheader("Changewell-Inherit") != "true":
+            with (
+                self._client.send(path, headers, seconds=seconds, node=node) as exchange,
+                closing(stream_of(exchange)) as stream,
+            ):
+                _check_cluster(stream.cluster_id, base)
+                if self._state.inherit and not stream.can_inherit:
                     raise inheritance_unsupported()
-                yield response
+                yield stream
         except ChangewellError as problem:
             _check_cluster(problem.cluster_id, base)
             raise

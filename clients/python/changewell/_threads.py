@@ -52,20 +52,20 @@ class Event:
 
     def __init__(self) -> None:
         self._is_set = False
-        self._notifier = Notifier()
+        self.notifier = Notifier()
 
     def is_set(self) -> bool:
         return self._is_set
 
     def set(self) -> None:
         self._is_set = True
-        self._notifier.notify()
+        self.notifier.notify()
 
     def clear(self) -> None:
         self._is_set = False
 
     def wait(self, timeout: float, *, in_program: bool = False) -> bool:
-        return self._notifier.wait(self.is_set, timeout, in_program=in_program)
+        return self.notifier.wait(self.is_set, timeout, in_program=in_program)
 
 
 def start_thread(run: Callable[[], None]) -> Event:

@@ -1,7 +1,6 @@
 import json
 import unittest
-from io import BytesIO
-from typing import Any
+from collections.abc import Iterator
 
 from changewell import Consumer, Snapshot
 from changewell._consumer import ConsumerState
@@ -12,8 +11,8 @@ from changewell._trial import TrialHistory, with_trial
 DELETION = {"revision": 1, "type": "delete", "collection": "env", "key": "a"}
 
 
-def stream(*lines: object) -> Any:
-    return BytesIO("".join(f"{json.dumps(line)}\n" for line in lines).encode())
+def stream(*lines: object) -> Iterator[str]:
+    return map(json.dumps, lines)
 
 
 def progress(revision: int, *, at_end: bool) -> object:
