@@ -20,6 +20,8 @@ export async function replayFeed (url: string, tenant: string): Promise<string> 
     if (Buffer.concat(chunks.slice(-2)).includes('"atEnd":true}}\n')) break
   }
   const body = Buffer.concat(chunks)
+  // The proxy cannot forward a WebSocket.
+  delete feed.headers['changewell-websocket']
   const proxy = createServer((incoming, response) => {
     const { url: path = '', method, headers } = incoming
     if (firstCopy.test(path)) {

@@ -1,4 +1,3 @@
-import type { IncomingMessage } from 'node:http'
 import type { TextSlice } from './entry.ts'
 import { ChangewellError, closedConnection } from './error.ts'
 import { linesOf } from './http.ts'
@@ -34,7 +33,7 @@ const dataMember = Buffer.from(',"data":')
  * @throws SyntaxError if a line is damaged
  */
 export async function * readFeed (
-  response: IncomingMessage, tenant: Tenant | null, collections?: readonly string[]
+  response: AsyncIterable<Buffer>, tenant: Tenant | null, collections?: readonly string[]
 ): AsyncGenerator<Progress, never> {
   let update = new Update(tenant)
   let trial: Trial | null = null

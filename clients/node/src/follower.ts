@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Backoff, pauseLimitMs } from './backoff.ts'
 import type { Copy } from './copy.ts'
 import { ChangewellError, closedConnection, isRejection } from './error.ts'
+import { FeedSocket, upgradeHeaders, type Scope } from './feed-socket.ts'
 import { readFeed, type Progress } from './feed.ts'
 import { bodyOf, type Http, type RequestOptions } from './http.ts'
 import type { Node } from './nodes.ts'
@@ -32,8 +33,10 @@ export interface FollowerOptions {
   signal: AbortSignal
   /** Called before each connection, which continues at the revision of the copy. */
   onConnect: () => void
-  /** Called after each catch-up and each move. Resolves when the node has got a report. */
-  onArrival: () => Promise<void>
+  /** Called before the request for a WebSocket that follows a catch-up. `onArrival` follows within seconds. */
+  onUpgrade: () => void
+  /** Called after each catch-up and each move. The signal does not close a WebSocket, so the receiver must do that. */
+  onArrival: (socket: FeedSocket | null) => void
   /**
    * Called when a node has confirmed the revision. The update contains all changes since the last call. An unchanged
    * trial is the same object as in the last call.
@@ -56,6 +59,15 @@ interface Cluster {
   members: Array<{ apiAddress: string }>
 }
 
+type Stream = IncomingMessage | FeedSocket
+
+/** The revision after which a stream continues the copy of a tenant. */
+interface Position {
+  clusterId: string
+  tenantId: string
+  revision: number
+}
+
 /** Errors after which the copy must be replaced. */
 const reloadCodes = ['HISTORY_GONE', 'REVISION_LOST', 'RIGHTS_CHANGED', 'INHERITANCE_CHANGED']
 
@@ -65,12 +77,11 @@ const retryMsMax = 30_000
 /** A firewall can drop all packets to a learnt address, so it gets only the limit of a pause, or this time. */
 const learntConnectMsMin = 2000
 
-/**
- * The first report and the request for the members use the connection of the catch-up, and the stream waits for it.
- * If a node is busy, another connection would take even longer. Both limits start at the end of the catch-up.
- */
-const reportMsMax = 3000
+/** The stream waits for the request for the members. */
 const learnMsMax = 5000
+
+/** A proxy may never answer the request for a WebSocket. Changes and reports wait for this time. */
+const upgradeMsMax = 5000
 
 /** Changes wait in the old stream for this time. */
 const moveMsMax = 1000
@@ -146,7 +157,7 @@ export class Follower {
     this.#leaderless = null
     try {
       const tenant = await this.#find(node, '?consistency=local')
-      const feed = await this.#open(node, `/tenants/${tenant.id}/changes?since=0`, '', { headers: { prefer: 'until-end' } })
+      const feed = await this.#openCatchUp(node, tenant, 0)
       for await (const { revision, update, atEnd } of readFeed(feed, { ...tenant, clusterId: clusterOf(feed) })) {
         if (!atEnd) continue
         this.#wantsStaleCopy = false
@@ -207,32 +218,44 @@ export class Follower {
   /** @param since the revision of the copy, or 0 to replace the copy */
   async #follow (node: Node, tenant: Tenant, since: number): Promise<void> {
     const { http, onArrival } = this.#options
-    const { clusterId, end, isReusable } = await this.#catchUp(node, tenant, since)
-    const learnLimit = sleep(learnMsMax, undefined, { ref: false })
-    const reported = onArrival()
-    if (isReusable) await Promise.race([reported, sleep(reportMsMax, undefined, { ref: false })])
-    await Promise.race([this.#learnNodes(node), learnLimit])
-    const path = `/changes?tenant=${tenant.id}&since=`
-    let stream = await this.#open(node, path + end, clusterId, { headers: { 'changewell-move': 'able' } })
+    const { start, hasSockets } = await this.#catchUp(node, tenant, since)
+    let stream = await this.#arrive(node, start, hasSockets)
     for (;;) {
-      stream = await this.#readUntilMove(stream, path, clusterId)
+      stream = await this.#readUntilMove(stream, start)
       http.renewConnections()
-      void onArrival()
+      onArrival(socketOf(stream))
     }
   }
 
+  /** Opens the stream on the connection of the catch-up. */
+  async #arrive (node: Node, start: Position, hasSockets: boolean): Promise<Stream> {
+    const { onUpgrade, onArrival } = this.#options
+    const headers = { 'changewell-move': 'able' }
+    if (hasSockets) {
+      onUpgrade()
+      // A proxy that drops the upgrade causes a plain stream. Other proxies refuse the request.
+      const stream = await this.#tryStream(node, start, { headers: { ...headers, ...upgradeHeaders() } }, upgradeMsMax)
+      onArrival(socketOf(stream))
+      if (stream !== null) return stream
+    } else {
+      onArrival(null)
+      await Promise.race([this.#learnNodes(node), sleep(learnMsMax, undefined, { ref: false })])
+    }
+    return await this.#open(node, pathOf(start), start.clusterId, { headers })
+  }
+
   /** Closes the stream after a move, and returns the new one. */
-  async #readUntilMove (stream: IncomingMessage, path: string, clusterId: string): Promise<IncomingMessage> {
+  async #readUntilMove (stream: Stream, start: Position): Promise<Stream> {
     const { http, onLearntNode } = this.#options
     let intervalMs = returnMs.min
     let returnAt = this.#node.clusterId === null ? Infinity : performance.now() + intervalMs
     for await (const progress of readFeed(stream, null, this.#options.collections)) {
       await this.#report(progress)
       const { members, revision, atEnd } = progress
-      if (members !== undefined) http.nodes.learn(this.#node, clusterId, members)
+      if (members !== undefined) http.nodes.learn(this.#node, start.clusterId, members)
       const isReturnDue = atEnd && performance.now() >= returnAt
       const move = isReturnDue ? 'all' : progress.move
-      const moved = move === undefined ? null : await this.#move(path + revision, clusterId, move)
+      const moved = move === undefined ? null : await this.#move(stream, { ...start, revision }, move)
       if (moved !== null) return moved
       if (!isReturnDue) continue
       onLearntNode(this.#node)
@@ -243,46 +266,60 @@ export class Follower {
   }
 
   /** Opens a stream on another node, which becomes the current one. Returns null if the replica must stay. */
-  async #move (path: string, clusterId: string, move: string): Promise<IncomingMessage | null> {
-    const { http, signal } = this.#options
+  async #move (present: Stream, start: Position, move: string): Promise<Stream | null> {
+    const { http } = this.#options
     const node = http.nodes.otherThan(this.#node)
+    const headers = { 'changewell-move': move, ...present instanceof FeedSocket && upgradeHeaders() }
     // Behind a load balancer, only a new connection can reach another node.
-    const options = { headers: { 'changewell-move': move }, hasOwnConnection: true }
-    const stream = await withLimit(signal, moveMsMax, (limit) => Promise.race([
-      this.#open(node, path, clusterId, { ...options, signal: limit }),
-      // A function that returns credentials does not get the signal.
-      once(limit, 'abort').then(() => null),
-    ])).catch(() => null)
-    if (stream === null) return null
-    http.nodes.use(this.#node = node)
-    return addAbortSignal(signal, stream)
+    const stream = await this.#tryStream(node, start, { headers, hasOwnConnection: true }, moveMsMax)
+    if (stream !== null) http.nodes.use(this.#node = node)
+    return stream
+  }
+
+  /** Returns null if the stream fails, or does not open in time. */
+  async #tryStream (node: Node, start: Position, options: RequestOptions, timeoutMs: number): Promise<Stream | null> {
+    const { signal } = this.#options
+    const scope: Scope = { tenantId: start.tenantId, token: undefined }
+    const onSend = (token: string | undefined): void => { scope.token = token }
+    const open = async (limit: AbortSignal): Promise<Stream> => {
+      const response = await this.#open(node, pathOf(start), start.clusterId, { ...options, onSend, signal: limit })
+      if (response.statusCode !== 101) return addAbortSignal(signal, response)
+      const socket = await FeedSocket.open(response.socket, scope, node.host, limit)
+      if (isSame(socket.clusterId, start.clusterId)) return socket
+      socket.destroy()
+      throw otherCluster(node, start.clusterId)
+    }
+    // A function that returns credentials does not get the signal.
+    return await withLimit(signal, timeoutMs, (limit) => Promise.race([open(limit), once(limit, 'abort').then(() => null)]))
+      .catch(() => null)
   }
 
   /**
-   * Reads the feed of the tenant to its end, and returns its cluster and last revision. This is a separate method,
+   * Reads the feed of the tenant to its end, and returns the start of the stream. This is a separate method,
    * because the variables of `#follow` stay in memory as long as its connection is open.
    */
-  async #catchUp (
-    node: Node, tenant: Tenant, since: number
-  ): Promise<{ clusterId: string, end: number, isReusable: boolean }> {
-    // This feed is complete even if old history was deleted. Only its end is a consistent state.
-    const path = `/tenants/${tenant.id}/changes?since=${since}`
-    const feed = await this.#open(node, path, tenant.clusterId, { headers: { prefer: 'until-end' } })
+  async #catchUp (node: Node, tenant: Tenant, since: number): Promise<{ start: Position, hasSockets: boolean }> {
+    const feed = await this.#openCatchUp(node, tenant, since)
     const clusterId = clusterOf(feed)
     const steps = readFeed(feed, since === 0 ? { ...tenant, clusterId } : null, this.#options.collections)
     for await (const progress of steps) {
       const { revision, atEnd } = progress
       if (!atEnd) continue
       // The next request can use the connection of a complete response.
-      const isReusable = feed.headers['preference-applied'] === 'until-end'
-      if (isReusable) await steps.next().catch(() => {})
+      if (feed.headers['preference-applied'] === 'until-end') await steps.next().catch(() => {})
       this.#assertNotOlder(revision, clusterId)
       this.#reloadCode = null
       this.#options.http.nodes.setCluster(clusterId)
       await this.#report(progress)
-      return { clusterId, end: revision, isReusable }
+      const hasSockets = feed.headers['changewell-websocket'] === 'true'
+      return { start: { clusterId, tenantId: tenant.id, revision }, hasSockets }
     }
     throw closedConnection()
+  }
+
+  /** This feed is complete even if old history was deleted. Only its end is a consistent state. */
+  #openCatchUp (node: Node, { id, clusterId }: Tenant, since: number): Promise<IncomingMessage> {
+    return this.#open(node, `/tenants/${id}/changes?since=${since}`, clusterId, { headers: { prefer: 'until-end' } })
   }
 
   /** Opens a stream. Fails if the node belongs to another cluster. An empty id matches all clusters. */
@@ -295,7 +332,7 @@ export class Follower {
     } catch (error) {
       if (isSame(ChangewellError.from(error).details.clusterId, clusterId)) throw error
     }
-    throw new ChangewellError({ code: 'OTHER_CLUSTER', message: `${node.host} is not part of cluster ${clusterId}` })
+    throw otherCluster(node, clusterId)
   }
 
   /** A node that is behind must not replace a newer copy. Only a restore can make the newest revision lower. */
@@ -345,6 +382,18 @@ export class Follower {
   #pauseLimitMs (): number {
     return pauseLimitMs(this.#failedAt === null ? 0 : performance.now() - this.#failedAt)
   }
+}
+
+function pathOf ({ tenantId, revision }: Position): string {
+  return `/changes?tenant=${tenantId}&since=${revision}`
+}
+
+function socketOf (stream: Stream | null): FeedSocket | null {
+  return stream instanceof FeedSocket ? stream : null
+}
+
+function otherCluster ({ host }: Node, clusterId: string): ChangewellError {
+  return new ChangewellError({ code: 'OTHER_CLUSTER', message: `${host} is not part of cluster ${clusterId}` })
 }
 
 function clusterOf ({ headers }: IncomingMessage): string {

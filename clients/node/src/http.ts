@@ -55,7 +55,7 @@ export interface RequestOptions {
   /** If true, the request opens a connection that no other request uses. */
   hasOwnConnection?: boolean
   /** Called just before the request is sent. If the connection fails earlier, no node can have received the request. */
-  onSend?: () => void
+  onSend?: (token: string | undefined) => void
   /** Called when the node answers the header `Expect: 100-continue`. */
   onContinue?: () => void
   /** Replaces the time limits. Called whenever the node is silent for some seconds. False ends the request. */
@@ -115,7 +115,8 @@ export class Http {
 
   /**
    * Resolves when the headers have arrived. The response fails if the node sends nothing for longer than its heartbeat
-   * interval. After a 401, the request is repeated once if the token has changed in the meantime.
+   * interval. After a 401, the request is repeated once if the token has changed in the meantime. After a 101, the
+   * caller owns the socket of the response.
    *
    * @throws ChangewellError after an error response or a failed connection
    */
@@ -202,7 +203,7 @@ export class Http {
         }
         socket.unref().setTimeout(silenceMs).on('timeout', onSilence)
         request.on('close', () => socket.off('timeout', onSilence))
-        onSend?.()
+        onSend?.(token)
         if (typeof body !== 'object') request.end(typeof body === 'string' ? body : body())
       })
       request.on('error', (error: NodeJS.ErrnoException) => {
@@ -213,13 +214,22 @@ export class Http {
       })
       request.on('response', (received) => {
         response = received
-        const seconds = Number(received.headers['changewell-heartbeat-seconds']) || heartbeatSecondsDefault
-        if (isAlive === undefined) silenceMs = seconds * 1000 + heartbeatGraceMs
+        if (isAlive === undefined) silenceMs = silenceMsOf(received.headers['changewell-heartbeat-seconds'])
         received.socket.setTimeout(silenceMs)
         resolve(received)
       })
+      if (headers?.upgrade === undefined) return
+      request.on('upgrade', (received, socket, head) => {
+        socket.setTimeout(0).unshift(head)
+        resolve(response = received)
+      })
     })
   }
+}
+
+/** Returns the time without data after which a stream is dead. */
+export function silenceMsOf (heartbeatSeconds: unknown): number {
+  return (Number(heartbeatSeconds) || heartbeatSecondsDefault) * 1000 + heartbeatGraceMs
 }
 
 /** The options of a request, which its agent receives if it needs a new connection. */

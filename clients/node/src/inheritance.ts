@@ -9,7 +9,8 @@ import { ChangewellError } from './error.ts'
 export async function inheritedResponse (request: Promise<IncomingMessage>): Promise<IncomingMessage> {
   try {
     const response = await request
-    if (response.headers['changewell-inherit'] === 'true') return response
+    // All nodes with WebSockets support inheritance.
+    if (response.statusCode === 101 || response.headers['changewell-inherit'] === 'true') return response
     response.destroy()
   } catch (error) {
     const { code, details } = ChangewellError.from(error)

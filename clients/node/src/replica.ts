@@ -177,7 +177,8 @@ export class Replica extends EventEmitter<Events> {
       needsLeader: options.needsLeader === true,
       signal: this.#closing.signal,
       onConnect: () => this.#validation?.forget(),
-      onArrival: () => this.#reporter.restart(),
+      onUpgrade: () => this.#reporter.hold(),
+      onArrival: (socket) => this.#reporter.restart(socket),
       onPause: () => {
         this.#haveAllUrlsFailed = true
         for (const check of this.#waiters) check()

@@ -1,5 +1,6 @@
 import type { Report } from './consumer.ts'
 import { ChangewellError } from './error.ts'
+import type { Answer, FeedSocket } from './feed-socket.ts'
 import { bodyOf, type Http } from './http.ts'
 import { onNaturalEnd } from './natural-end.ts'
 import { warn } from './warn.ts'
@@ -34,7 +35,9 @@ export class Reporter {
   #timer: NodeJS.Timeout | undefined
   #request: Promise<void> | null = null
   #isDue = false
-  #onReported = (): void => {}
+  #isHeld = false
+  /** The WebSocket of the last stream. It outlasts the replica until the goodbye has its answer. */
+  #socket: FeedSocket | null = null
   #closed: Promise<boolean> | null = null
   /** The goodbye at the natural end of the process. Null again after the next report. */
   #goodbye: Promise<void> | null = null
@@ -60,19 +63,28 @@ export class Reporter {
     if (this.#request === null) this.#schedule()
   }
 
+  /** Delays all reports except a goodbye until `restart`, because they would open a second connection. */
+  hold (): void {
+    this.#isHeld = true
+    clearTimeout(this.#timer)
+  }
+
   /**
    * Reports at once on a new connection. The delays and the open request belong to the earlier one.
    *
-   * @returns resolves after this report, unless the reporter closes or restarts first
+   * @param socket null if the stream is not a WebSocket
    */
-  async restart (): Promise<void> {
-    if (this.#closed !== null || this.#isLeaving) return
+  restart (socket: FeedSocket | null): void {
+    if (this.#closed !== null) return socket?.destroy()
+    this.#isHeld = false
+    this.#socket = socket
+    if (socket !== null) socket.onAnswer = (answer) => this.#handleAnswer(answer)
+    if (this.#isLeaving) return
     this.#abort.abort()
     this.#failures = 0
     this.#notBefore = 0
     this.#isDue = false
     this.request()
-    await new Promise<void>((resolve) => { this.#onReported = resolve })
   }
 
   /**
@@ -82,7 +94,7 @@ export class Reporter {
    */
   close (ending: Ending & { failed?: true }, limitMs = ending.failed ? failMsMax : closeMsMax): Promise<boolean> {
     this.#removeHook?.()
-    this.#closed ??= this.#sendLast(ending, limitMs)
+    this.#closed ??= this.#sendLast(ending, limitMs).finally(() => this.#socket?.destroy())
     return this.#closed
   }
 
@@ -120,7 +132,7 @@ export class Reporter {
   }
 
   #schedule (): void {
-    if (this.#closed !== null || this.#isLeaving) return
+    if (this.#closed !== null || this.#isLeaving || this.#isHeld) return
     clearTimeout(this.#timer)
     // Reports that arrive together, at a full second, cost a node less.
     const periodicMs = this.#intervalMs - Date.now() % 1000
@@ -131,27 +143,27 @@ export class Reporter {
   #report (): void {
     this.#isDue = false
     const next = this.#next()
-    const onReported = this.#onReported
-    if (next === null) return onReported()
+    if (next === null) return
     this.#notBefore = performance.now() + gapMs
     this.#goodbye = null
     this.#removeHook ??= onNaturalEnd(() => this.#leave())
     this.#abort = new AbortController()
     this.#request = this.#send(next.tenantId, next.report, this.#abort.signal).then(() => {
       this.#request = null
-      onReported()
       this.#schedule()
     })
   }
 
-  /** Returns true if the node has accepted the report. */
+  #handleAnswer ({ reportSeconds }: Answer): void {
+    if (reportSeconds > 0) this.#intervalMs = Math.min(intervalMsMax, reportSeconds * 1000)
+    if (this.#request === null) this.#schedule()
+  }
+
+  /** Returns true if the report is sent. A goodbye must also have been accepted. */
   async #send (tenantId: string, report: Body, signal: AbortSignal): Promise<boolean> {
     try {
-      const response = await this.#http.send(this.#http.nodes.current, `/tenants/${tenantId}/consumers`, {
-        method: 'POST', headers: this.#headers, body: JSON.stringify(report), signal, isForCopy: true,
-      })
-      const { reportSeconds } = JSON.parse(await bodyOf(response))
-      if (reportSeconds > 0) this.#intervalMs = Math.min(intervalMsMax, reportSeconds * 1000)
+      const isSent = await this.#socket?.report(report, { tenantId, token: await this.#http.token() }, signal)
+      if (isSent !== true) await this.#post(tenantId, report, signal)
       this.#isSupported = true
       this.#failures = 0
       return true
@@ -170,5 +182,12 @@ export class Reporter {
       this.#isDue = true
       return false
     }
+  }
+
+  async #post (tenantId: string, report: Body, signal: AbortSignal): Promise<void> {
+    const response = await this.#http.send(this.#http.nodes.current, `/tenants/${tenantId}/consumers`, {
+      method: 'POST', headers: this.#headers, body: JSON.stringify(report), signal, isForCopy: true,
+    })
+    this.#handleAnswer(JSON.parse(await bodyOf(response)))
   }
 }
