@@ -1,15 +1,13 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { rmSync, writeFileSync } from 'node:fs'
-import { createServer, request } from 'node:http'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import t, { type Test } from 'tap'
+import { FaultProxy } from '../../clients/contract/fault-proxy.ts'
 import type { ConsumerReport } from '../../model/consumer.ts'
 import { program } from '../support/build.ts'
 import { containing, matches } from '../support/matches.ts'
 import { waitFor } from '../support/wait-for.ts'
-import { portOf } from '../tls/https.ts'
 import { Site } from './setup.ts'
 
 // The tests mostly wait.
@@ -26,19 +24,21 @@ const service = ['--', 'sh', '-c', 'echo $A; until test -s "$HOME/$A"; do sleep 
 async function setUp (t: Test) {
   const site = await Site.start(t)
   const reports: Report[] = []
-  const proxy = createServer(async (incoming, response) => {
-    const { method, url, headers } = incoming
-    const body = await text(incoming)
-    if (method === 'POST' && url!.endsWith('/consumers')) reports.push(JSON.parse(body))
-    const forwarded = request(site.node.url + url, { method, headers, agent: false }, (answer) => {
-      answer.pipe(response.writeHead(answer.statusCode!, answer.headers))
-    })
-    forwarded.on('error', () => response.destroy()).end(body)
-    response.on('close', () => forwarded.destroy())
-  })
-  await once(proxy.listen(0, '127.0.0.1'), 'listening')
-  t.teardown(() => { proxy.close().closeAllConnections() })
-  const url = `http://127.0.0.1:${portOf(proxy)}`
+  const proxy = await FaultProxy.open(t, site.node.url, 'pass')
+  proxy.onReport = (report, link) => {
+    reports.push(report)
+    link.forward(report)
+  }
+  // A goodbye is a request if the WebSocket is not open yet.
+  proxy.seesReports = true
+  proxy.fault = (exchange) => {
+    const { request } = exchange
+    proxy.forward(exchange)
+    if (request.method !== 'POST' || !request.url!.endsWith('/consumers')) return
+    const chunks: Buffer[] = []
+    request.on('data', (chunk) => chunks.push(chunk)).on('end', () => reports.push(JSON.parse(String(Buffer.concat(chunks)))))
+  }
+  const { url } = proxy
   const launch = (words: string[]) => site.start(words, { CHANGEWELL_URL: url })
   const revision = await site.write({ A: 'old' })
   return {
