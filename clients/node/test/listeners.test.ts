@@ -8,6 +8,7 @@ import { startNode } from '../../../test/support/node.ts'
 import { tempDir } from '../../../test/support/temp-dir.ts'
 import { waitFor } from '../../../test/support/wait-for.ts'
 import { project } from '../../../test/support/project.ts'
+import { FaultProxy } from '../../contract/fault-proxy.ts'
 import { collectReports } from '../../contract/reports.ts'
 import { Tenant } from '../../contract/tenant.ts'
 import { openReplica } from '../src/index.ts'
@@ -70,10 +71,32 @@ await t.test('removes its listener for the end of the process when it closes', a
   t.equal(process.listenerCount('beforeExit'), count)
 })
 
+const outdir = tempDir(t)
+buildSync({ ...bundleOptions, absWorkingDir: project, entryPoints: ['clients/node/src/index.ts'], outdir, outExtension: { '.js': '.mjs' } })
+
+await t.test('continues on its WebSocket if the process finds work after its goodbye', async (t) => {
+  const tenant = await Tenant.create(node)
+  const proxy = await FaultProxy.open(t, node.url, 'pass')
+  const child = execFile(process.execPath, ['--input-type=module', '--eval', `
+    import { openReplica } from ${JSON.stringify(join(outdir, 'index.mjs'))}
+    await openReplica({ url: '${proxy.url}', tenant: '${tenant.name}' })
+    process.stdin.once('data', () => process.stdin.unref())
+    process.once('beforeExit', () => process.stdin.ref())`])
+  t.teardown(() => { child.kill() })
+  const lastReport = (): any => proxy.links[0]?.reports.at(-1)
+  await waitFor(() => lastReport() !== undefined, 'a report')
+  child.stdin!.write('end')
+  await waitFor(() => lastReport().stopped === true, 'the goodbye')
+  const revision = await tenant.put('key', 1)
+  await waitFor(() => lastReport().revision >= revision && lastReport().stopped !== true, 'the confirmation')
+  child.stdin!.end()
+  t.equal((await once(child, 'close'))[0], 0)
+  await waitFor(() => lastReport().stopped === true, 'the second goodbye')
+  t.equal(proxy.catchUps, 1)
+})
+
 await t.test('says goodbye at the natural end only with the exit code 0', async (t) => {
   const { name } = await Tenant.create(node)
-  const outdir = tempDir(t)
-  buildSync({ ...bundleOptions, absWorkingDir: project, entryPoints: ['clients/node/src/index.ts'], outdir, outExtension: { '.js': '.mjs' } })
   for (const code of [0, 1]) {
     const { proxy, reports } = await collectReports(t, node.url)
     const child = execFile(process.execPath, ['--input-type=module', '--eval', `
