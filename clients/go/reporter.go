@@ -228,6 +228,9 @@ func (r *reporter) sendOnSocket(ctx context.Context, current *report, body []byt
 	if to == nil || to.tenantID != current.tenantID || r.client.token.differsFrom(to.socket.token) {
 		return false
 	}
+	if len(body) > messageBytesMax {
+		return false
+	}
 	if err := to.socket.send(opText, body); err != nil || !current.Stopped {
 		return err == nil
 	}

@@ -22,6 +22,9 @@ const (
 	shortMax, length16, length64  = 125, 126, 127
 )
 
+// A node closes a WebSocket after a larger message.
+const messageBytesMax = 32 << 10
+
 // socket is the WebSocket of a stream. Read returns the lines of the node, without the borders of its messages.
 // See docs/internals/websocket.md.
 type socket struct {
