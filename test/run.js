@@ -136,7 +136,8 @@ function printSummary () {
   if (skipReasons.size > 0 && values.grep === undefined) console.log([`${total('skip')} skipped:`, ...skipReasons].join('\n- '))
   const failures = finished.filter(({ isOk }) => !isOk)
   if (failures.length > 0) {
-    const command = `${process.env.CI === 'true' ? 'CI=true ' : ''}${process.argv0} test/run.js${seed === undefined ? '' : ` --seed ${seed}`}`
+    const variables = ['CI', 'CONTRACT_UPGRADES'].filter((name) => process.env[name]).map((name) => `${name}=${process.env[name]} `)
+    const command = `${variables.join('')}${process.argv0} test/run.js${seed === undefined ? '' : ` --seed ${seed}`}`
     console.log('\nFailures:')
     for (const failure of failures) console.log(`\n${failure.file}\n${excerptOf(failure)}\nLog: ${relative(project, results.logOf(failure))}`)
     console.log(['\nRepeat one file, or all that have failed:', ...failures.map(({ file }) => file), '--failed'].join(`\n  ${command} `))

@@ -6,6 +6,9 @@ import { Adapter } from './adapter.ts'
 import { entriesOf } from './entries.ts'
 import { languages, writingLanguages, type Language } from './languages.ts'
 import type { Replica } from './replica.ts'
+import { applyUpgradesToNodes } from './upgrades.ts'
+
+applyUpgradesToNodes()
 
 /** The cases run at the same time, because they mostly wait for timeouts of the clients. */
 t.jobs = 8

@@ -5,6 +5,7 @@ import { connect, type AddressInfo } from 'node:net'
 import type { Test } from 'tap'
 import { WebSocket } from 'ws'
 import { acceptUpgrade, asksForUpgrade, SocketLink, type ReportFault } from './socket-link.ts'
+import { defaultUpgrades, type Upgrades } from './upgrades.ts'
 
 export interface Exchange {
   request: IncomingMessage
@@ -77,13 +78,6 @@ export const loseResponse: Fault = ({ request, target }) => {
   request.pipe(sent)
 }
 
-/**
- * - `pass`: the proxy forwards WebSockets.
- * - `drop`: it removes the header `Upgrade`, so that the node sends a plain stream.
- * - `hide`: it also removes the offer of a WebSocket, so that the node looks like 0.4.0.
- */
-export type Upgrades = 'pass' | 'drop' | 'hide'
-
 /** An HTTP proxy in front of a node. Tests use the proxy to simulate failures. */
 export class FaultProxy {
   /** URL of the node. A test can switch to another node at any time. */
@@ -109,7 +103,7 @@ export class FaultProxy {
     this.upgrades = upgrades
   }
 
-  static async open (t: Test, target: string, upgrades: Upgrades = 'drop'): Promise<FaultProxy> {
+  static async open (t: Test, target: string, upgrades = defaultUpgrades()): Promise<FaultProxy> {
     const proxy = new FaultProxy(target, upgrades)
     await new Promise<void>((resolve) => { proxy.#server.listen(0, '127.0.0.1', resolve) })
     t.teardown(() => {

@@ -4,6 +4,8 @@ import { startNode, type TestNode } from '../../test/support/node.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import { startSharedNode, testClients, testWriters } from './case.ts'
 import { FaultProxy, hangUp, problem, respond, silence, type Exchange } from './fault-proxy.ts'
+import { languages } from './languages.ts'
+import { Reader } from './reader.ts'
 import type { Replica } from './replica.ts'
 import { Rollout, Service } from './service.ts'
 import { Tenant } from './tenant.ts'
@@ -11,7 +13,8 @@ import { Tenant } from './tenant.ts'
 const shared = await startSharedNode()
 
 const isStream = (url = ''): boolean => url.startsWith('/changes?')
-const isReport = (url = ''): boolean => url.endsWith('/consumers')
+const hasReport = ({ requests, links }: FaultProxy): boolean => (
+  requests.some(({ url }) => url.endsWith('/consumers')) || links.some(({ reports }) => reports.length > 0))
 const keysIn = async (replica: Replica): Promise<string[]> => (
   (await replica.steps()).flatMap(({ changes }) => changes.map(({ key }) => key)))
 
@@ -46,7 +49,7 @@ testClients('moves to another URL on request, and stays if the attempt fails', a
     t.equal((await replica.reached(await tenant.put(name, 1))).state, 'current', name)
     t.notOk(old!.hasEnded, `the old stream remains: ${name}`)
   }
-  t.notOk(other.requests.some(({ url }) => isReport(url)), 'reports stay too')
+  t.notOk(hasReport(other), 'reports stay too')
 
   const attempts: unknown[] = []
   let during: Promise<number> | undefined
@@ -58,7 +61,7 @@ testClients('moves to another URL on request, and stays if the attempt fails', a
     other.forward(exchange)
   }
   await askUntilMoved(node, '500')
-  await waitFor(() => other.requests.some(({ url }) => isReport(url)), 'a report to the new node')
+  await waitFor(() => hasReport(other), 'a report to the new node')
   await replica.reached(await tenant.put('after', 1))
   t.strictSame(attempts.at(-1), ['500', false], 'the old stream is open during the attempt')
   t.strictSame(await keysIn(replica), [...Object.keys(faults), 'during', 'after'])
@@ -88,6 +91,43 @@ testClients('moves its stream and its reports to new connections behind one URL'
   t.strictSame(await keysIn(replica), ['before', 'after'])
   t.equal(proxy.catchUps, 1)
 })
+
+testClients('moves to another WebSocket, and does not lose its feed if the upgrade is dropped', async (t, adapter, { name }) => {
+  const node = await startNode(t)
+  const reader = await Reader.open(t, adapter, node)
+  const { proxy } = reader
+  const { feed } = node.app
+  async function move (): Promise<void> {
+    await waitFor(() => feed.streams === 1, 'one stream')
+    await askUntilMoved(node, 'all')
+  }
+
+  await move()
+  await waitFor(() => reader.link.reports.length > 0, 'a report without a write')
+  await reader.confirms('moved', 1)
+  t.strictSame([proxy.links[0]!.isOpen, reader.link.isOpen, reader.posts], [false, true, 0])
+
+  const { length } = proxy.positions
+  const { upgradeCount, onUpgrade } = reader
+  reader.onUpgrade = respond(403)
+  feed.listStreams()[0]!.askToMove('all')
+  await waitFor(() => reader.upgradeCount > upgradeCount, 'the attempt')
+  await reader.confirms('refused', 1)
+  t.strictSame([proxy.positions.length, reader.link.isOpen], [length + 1, true], 'a move makes no second attempt')
+
+  reader.onUpgrade = onUpgrade
+  proxy.upgrades = 'hide'
+  // Java cannot read the response to its request for a WebSocket, so it stays.
+  if (name !== 'Java') {
+    await move()
+    await reader.confirms('plain', 1)
+    const { upgradeCount } = reader
+    await move()
+    t.equal(reader.upgradeCount, upgradeCount, 'a plain stream moves without an upgrade')
+  }
+  await reader.confirms('last', 1)
+  t.equal(proxy.catchUps, 1, 'the replica has never lost its feed')
+}, process.env.CONTRACT_UPGRADES === 'drop' ? [] : languages)
 
 testClients('keeps its trial and a rejected state through a move', async (t, adapter) => {
   const node = await startNode(t)

@@ -1,16 +1,17 @@
 import { text } from 'node:stream/consumers'
 import type { Test } from 'tap'
 import { FaultProxy, respond, type Fault } from './fault-proxy.ts'
+import { defaultUpgrades } from './upgrades.ts'
 
-/** Opens a proxy that handles reports itself. */
+/** Opens a proxy that handles reports itself. It drops upgrades, so that all reports are requests. */
 export async function interceptReports (t: Test, url: string, fault: Fault): Promise<FaultProxy> {
-  const proxy = await FaultProxy.open(t, url)
+  const proxy = await FaultProxy.open(t, url, 'drop')
   proxy.seesReports = true
   proxy.fault = (exchange) => exchange.request.url!.endsWith('/consumers') ? fault(exchange) : proxy.forward(exchange)
   return proxy
 }
 
-/** Opens a proxy that collects reports, and asks for the next one after the given time. */
+/** Opens a proxy that collects the reports of both transports, and asks for the next one after the given time. */
 export async function collectReports (
   t: Test, url: string, reportSeconds = 3600
 ): Promise<{ proxy: FaultProxy, reports: any[] }> {
@@ -22,5 +23,11 @@ export async function collectReports (
     reports.push(JSON.parse(body))
     respond(200, JSON.stringify({ reportSeconds }))(exchange)
   })
+  proxy.upgrades = defaultUpgrades()
+  proxy.onReport = (report, link) => {
+    reports.push(report)
+    if (report.stopped === true || report.failed === true) link.answer({ reportSeconds, stopped: true })
+    else if (link.reports.length === 1) link.answer({ reportSeconds })
+  }
   return { proxy, reports }
 }

@@ -3,9 +3,10 @@ import type { Consumer, ConsumerReport } from '../../model/consumer.ts'
 import type { TestNode } from '../../test/support/node.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import type { Adapter } from './adapter.ts'
-import { FaultProxy, type Exchange, type Upgrades } from './fault-proxy.ts'
+import { FaultProxy, type Exchange } from './fault-proxy.ts'
 import type { OpenOptions, Replica } from './replica.ts'
 import type { Tenant } from './tenant.ts'
+import type { Upgrades } from './upgrades.ts'
 
 /** A replica of a service, behind its own proxy. */
 export class Instance {

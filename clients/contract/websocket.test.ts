@@ -3,100 +3,27 @@ import { writeFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import t, { type Test } from 'tap'
-import type { Consumer } from '../../model/consumer.ts'
+import t from 'tap'
 import { bearer, files, tokenOf } from '../../test/auth/files.ts'
 import { matches } from '../../test/support/matches.ts'
 import { startNode } from '../../test/support/node.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
-import type { Adapter } from './adapter.ts'
 import { hasDataOf, startSharedNode, testClients } from './case.ts'
-import { FaultProxy, hangUp, respond, silence, type Fault, type Upgrades } from './fault-proxy.ts'
-import type { OpenOptions, Replica } from './replica.ts'
+import { FaultProxy, hangUp, respond, silence, type Fault } from './fault-proxy.ts'
+import { Reader } from './reader.ts'
 import { Rollout, Service } from './service.ts'
-import { acceptUpgrade, asksForUpgrade, type SocketLink } from './socket-link.ts'
+import { acceptUpgrade, type SocketLink } from './socket-link.ts'
 import { Tenant } from './tenant.ts'
 
-// The cases mostly wait for timeouts of the clients.
-t.jobs = 16
+// Each case selects its transport.
+delete process.env.CONTRACT_UPGRADES
 
+// The start of a node blocks this process. During a case, a request for a WebSocket would time out.
 const node = await startSharedNode()
+const guarded = await startNode(t, files(t, { tokens: ['old', 'new'] }).config)
 
 const problem = { type: '/documentation/errors#NO_LEADER', title: 'No leader', status: 503, detail: 'No leader', code: 'NO_LEADER' }
-
-/** A replica of a new tenant, behind its own proxy. */
-class Reader {
-  readonly replica: Replica
-  readonly proxy: FaultProxy
-  readonly tenant: Tenant
-  /** The connections of all requests. */
-  readonly connections = new Set<Socket>()
-  upgradeCount = 0
-  /** Handles the requests for a WebSocket. */
-  onUpgrade: Fault = (exchange) => this.proxy.forward(exchange)
-
-  private constructor (replica: Replica, proxy: FaultProxy, tenant: Tenant) {
-    this.replica = replica
-    this.proxy = proxy
-    this.tenant = tenant
-    proxy.seesReports = true
-    proxy.fault = (exchange) => {
-      this.connections.add(exchange.request.socket)
-      if (!asksForUpgrade(exchange.request)) return proxy.forward(exchange)
-      this.upgradeCount++
-      this.onUpgrade(exchange)
-    }
-  }
-
-  static async create (t: Test, adapter: Adapter, upgrades: Upgrades = 'pass', target = node): Promise<Reader> {
-    return new Reader(adapter.replica(t), await FaultProxy.open(t, target.url, upgrades), await Tenant.create(target))
-  }
-
-  static async open (t: Test, adapter: Adapter): Promise<Reader> {
-    return (await Reader.create(t, adapter)).start()
-  }
-
-  get link (): SocketLink {
-    return this.proxy.links.at(-1)!
-  }
-
-  /** The number of reports that were requests. */
-  get posts (): number {
-    return this.proxy.requests.filter(({ url }) => url.endsWith('/consumers')).length
-  }
-
-  async start (options: Partial<OpenOptions> = {}): Promise<this> {
-    await this.replica.open({ urls: [this.proxy.url], tenant: this.tenant.name, ...options })
-    await this.confirms('started', 1)
-    return this
-  }
-
-  /** Writes a value, and waits until the node has the confirmation. */
-  async confirms (key: string, data: unknown): Promise<void> {
-    const revision = await this.tenant.put(key, data)
-    await waitFor(async () => (await this.consumers()).some((each) => each.revision >= revision), `the report of ${key}`)
-  }
-
-  async consumers (): Promise<Consumer[]> {
-    return (await this.tenant.node.get(`/tenants/${this.tenant.name}/consumers`)).body.consumers
-  }
-
-  async fail (): Promise<void> {
-    await this.replica.call('fail', { revision: (await this.replica.status()).revision, reason: 'cannot listen' })
-  }
-
-  async isListedAsFailed (): Promise<void> {
-    await waitFor(async () => (await this.consumers())[0]?.state === 'failed', 'the failure in the list')
-  }
-
-  /** Lets the proxy answer the next report, so that no periodic report follows. */
-  async stopTimer (): Promise<void> {
-    this.proxy.onReport = (_, link) => link.answer({ reportSeconds: 3600 })
-    const revision = await this.tenant.put('quiet', 1)
-    await waitFor(() => this.link.reports.at(-1)!.revision >= revision, 'the report')
-  }
-}
 
 /** A text message in one frame, for less than 64 KiB. */
 function frameOf (payload: Buffer): Buffer {
@@ -104,8 +31,20 @@ function frameOf (payload: Buffer): Buffer {
   return Buffer.concat([Buffer.from(length < 126 ? [0x81, length] : [0x81, 126, length >> 8, length & 0xff]), payload])
 }
 
+testClients('notices a frozen WebSocket, although it gets pings', async (t, adapter) => {
+  const reader = await Reader.open(t, adapter, node)
+  const { link } = reader
+  link.freeze()
+  // A proxy can send pings while its node hangs.
+  const timer = setInterval(() => link.client.ping(), 500)
+  t.teardown(() => clearInterval(timer))
+  await reader.confirms('key', 1)
+  await waitFor(() => reader.link !== link && !link.isOpen, 'another WebSocket')
+  t.equal(reader.proxy.positions.filter((since) => since === 0).length, 1, 'only the first request loads all data')
+})
+
 testClients('starts, confirms and returns with one connection each time', async (t, adapter) => {
-  const reader = await Reader.create(t, adapter)
+  const reader = await Reader.create(t, adapter, node)
   const { proxy, connections } = reader
   // The first report must wait for this time.
   reader.onUpgrade = (exchange) => setTimeout(() => proxy.forward(exchange), 300)
@@ -122,58 +61,64 @@ testClients('starts, confirms and returns with one connection each time', async 
 })
 
 testClients('asks a node up to 0.4.0 for no WebSocket', async (t, adapter) => {
-  const reader = await (await Reader.create(t, adapter, 'hide')).start()
+  const reader = await (await Reader.create(t, adapter, node, 'hide')).start()
   t.equal(reader.upgradeCount, 0)
   t.ok(reader.proxy.requests.some(({ url }) => url === '/cluster'))
 })
 
 testClients('follows a plain stream if a proxy drops the upgrade', async (t, adapter, { name }) => {
-  const reader = await (await Reader.create(t, adapter, 'drop')).start()
+  const reader = await (await Reader.create(t, adapter, node, 'drop')).start()
   // Java cannot read the response to its request for a WebSocket.
   const extra = name === 'Java' ? 1 : 0
   t.strictSame([reader.upgradeCount, reader.proxy.positions.length, reader.connections.size], [1, 2 + extra, 2 + extra])
   t.notOk(reader.proxy.requests.some(({ url }) => url === '/cluster'), 'the stream has the members')
 })
 
-testClients('follows a plain stream if the upgrade fails', async (t, adapter) => {
-  const faults: Record<string, Fault> = {
-    'refused by Envoy': respond(403),
-    'bad request': respond(400, '<html>'),
-    'closed connection': hangUp,
-    'no response': silence,
-    'silence after 101': ({ request }) => acceptUpgrade(request),
-    'closed after 101': ({ request }) => acceptUpgrade(request)?.close(1011),
-    'another service': ({ request }) => acceptUpgrade(request)?.send('{"hello":true}\n'),
-  }
-  await Promise.all(Object.entries(faults).map(async ([name, fault]) => {
-    const reader = await Reader.create(t, adapter)
+const failedUpgrades: Record<string, Fault> = {
+  'gets no response': silence,
+  'gets status 101, but no line': ({ request }) => acceptUpgrade(request),
+  'gets status 403, as from Envoy': respond(403),
+  'loses its connection': hangUp,
+  'is closed before its first line': ({ request }) => acceptUpgrade(request)?.close(1011),
+  'reaches another service': ({ request }) => acceptUpgrade(request)?.send('{"hello":true}\n'),
+}
+
+for (const [name, fault] of Object.entries(failedUpgrades)) {
+  testClients(`follows a plain stream if the upgrade ${name}`, async (t, adapter) => {
+    const reader = await Reader.create(t, adapter, node)
     const attempts: Socket[] = []
     reader.onUpgrade = (exchange) => {
       attempts.push(exchange.request.socket)
       fault(exchange)
     }
     await reader.start({ onForbidden: 'clear' })
-    matches(t, await reader.replica.status(), { state: 'current', problem: null }, name)
-    t.equal(reader.proxy.catchUps, 1, `${name}: the first attempt succeeds`)
+    matches(t, await reader.replica.status(), { state: 'current', problem: null })
+    t.equal(reader.proxy.catchUps, 1, 'the first attempt succeeds')
     await reader.replica.close()
-    await waitFor(() => attempts.every(({ destroyed }) => destroyed), `${name}: the end of the attempt`)
-  }))
-})
+    await waitFor(() => attempts.every(({ destroyed }) => destroyed), 'the end of the attempt')
+  })
+}
 
 testClients('takes nothing from another cluster behind the upgrade', async (t, adapter) => {
-  // Both clusters have a tenant with the same id, and the same revision.
-  const [own, other] = await Promise.all([startNode(t), startNode(t)])
-  await (await Tenant.create(other)).put('foreign', 1)
-  const reader = await Reader.create(t, adapter, 'pass', own)
-  reader.onUpgrade = (exchange) => reader.proxy.forward({ ...exchange, target: other.url })
+  const reader = await Reader.create(t, adapter, node)
+  const received: unknown[] = []
+  let connection: Socket | undefined
+  reader.onUpgrade = ({ request }) => {
+    connection = request.socket
+    const revision = node.app.database.revision + 1000
+    const change = { revision, timestamp: new Date(), type: 'put', tenant: reader.tenant.name, collection: 'settings', key: 'foreign', data: 1 }
+    const lines = [{ opened: { clusterId: 'other', heartbeatSeconds: 3600 } }, change, { progress: { lastRevision: revision, atEnd: true } }]
+    const client = acceptUpgrade(request, ['changewell-cluster-id: other'])?.on('message', (report) => received.push(report))
+    client?.send(lines.map((line) => `${JSON.stringify(line)}\n`).join(''))
+  }
   await reader.start()
-  await hasDataOf(t, reader.replica, own.url, reader.tenant.name)
-  t.strictSame(reader.proxy.links.map(({ reports }) => reports), [[]], 'the other cluster gets no report')
-  await waitFor(() => !reader.link.isOpen, 'the end of the WebSocket')
+  await hasDataOf(t, reader.replica, node.url, reader.tenant.name)
+  await waitFor(() => connection!.destroyed, 'the end of the WebSocket')
+  t.strictSame(received, [], 'the other cluster gets no report')
 })
 
 testClients('restarts the timer of its periodic report with each answer', async (t, adapter) => {
-  const reader = await Reader.open(t, adapter)
+  const reader = await Reader.open(t, adapter, node)
   await reader.stopTimer()
   reader.proxy.onReport = () => {}
   const { link } = reader
@@ -184,7 +129,7 @@ testClients('restarts the timer of its periodic report with each answer', async 
 })
 
 testClients('repeats a refused report, and keeps its stream', async (t, adapter) => {
-  const reader = await Reader.open(t, adapter)
+  const reader = await Reader.open(t, adapter, node)
   const { proxy } = reader
   await reader.stopTimer()
   proxy.onReport = (_, link) => {
@@ -197,14 +142,14 @@ testClients('repeats a refused report, and keeps its stream', async (t, adapter)
 })
 
 testClients('says goodbye on its WebSocket', async (t, adapter) => {
-  const reader = await Reader.open(t, adapter)
+  const reader = await Reader.open(t, adapter, node)
   await reader.replica.close()
   await waitFor(async () => (await reader.consumers()).length === 0 && !reader.link.isOpen, 'the goodbye')
   t.strictSame([reader.link.reports.at(-1)!.stopped, reader.posts], [true, 0])
 })
 
 testClients('keeps its WebSocket open until its failure has an answer', async (t, adapter) => {
-  const reader = await Reader.open(t, adapter)
+  const reader = await Reader.open(t, adapter, node)
   let wasOpen = false
   reader.proxy.onReport = async (report, link) => {
     if (report.failed !== true) return
@@ -227,7 +172,7 @@ const lostGoodbyes: Record<string, (link: SocketLink) => void> = {
 
 for (const [name, fault] of Object.entries(lostGoodbyes)) {
   testClients(`repeats its failure as a request if ${name}`, async (t, adapter) => {
-    const reader = await Reader.open(t, adapter)
+    const reader = await Reader.open(t, adapter, node)
     reader.proxy.onReport = (report, link) => report.failed === true ? fault(link) : link.forward(report)
     await reader.fail()
     await reader.isListedAsFailed()
@@ -236,28 +181,28 @@ for (const [name, fault] of Object.entries(lostGoodbyes)) {
 }
 
 testClients('closes although its goodbye gets no answer', async (t, adapter) => {
-  const reader = await Reader.open(t, adapter)
+  const reader = await Reader.open(t, adapter, node)
   reader.proxy.onReport = () => {}
   await reader.replica.close()
   await waitFor(() => !reader.link.isOpen, 'the end of the WebSocket')
   t.equal(reader.link.reports.at(-1)!.stopped, true)
 })
 
-testClients('reports with a request while its token is newer than its WebSocket', async (t, adapter) => {
-  const guarded = await startNode(t, files(t, { tokens: ['old', 'new'] }).config)
+testClients('reports with a request while its token is newer than its WebSocket', async (t, adapter, language) => {
+  const tenant = language.name.toLowerCase()
   const write = async (path: string, name: string): Promise<number> => (await guarded.post(path, { name }, bearer('new'))).body.revision
-  await write('/tenants', 'acme')
+  await write('/tenants', tenant)
   const proxy = await FaultProxy.open(t, guarded.url, 'pass')
   proxy.seesReports = true
   const postedTokens = (): unknown[] => [...new Set(
     proxy.requests.filter(({ method }) => method === 'POST').map(({ authorization }) => authorization))]
   const tokenFile = join(tempDir(t), 'token')
   writeFileSync(tokenFile, tokenOf('old'))
-  await adapter.open(t, { urls: [proxy.url], tenant: 'acme', tokenFile })
+  await adapter.open(t, { urls: [proxy.url], tenant, tokenFile })
   await waitFor(() => proxy.links[0]?.reports.length! > 0, 'a report with the old token')
 
   writeFileSync(tokenFile, tokenOf('new'))
-  const revision = await write('/tenants/acme/collections', 'settings')
+  const revision = await write(`/tenants/${tenant}/collections`, 'settings')
   await waitFor(() => postedTokens().length > 0, 'a request')
   t.strictSame(postedTokens(), [bearer('new').authorization])
   t.notOk(proxy.links[0]!.reports.some((report) => report.revision >= revision))
@@ -265,8 +210,19 @@ testClients('reports with a request while its token is newer than its WebSocket'
   await t.resolves(waitFor(() => proxy.links[1]?.reports.length! > 0, 'a report on the next WebSocket'))
 })
 
+testClients('sends a report of more than 32 KiB as a request, and keeps its WebSocket', async (t, adapter) => {
+  const reader = await Reader.create(t, adapter, node)
+  const { proxy, replica, tenant } = reader
+  // The size is over the limit only in bytes.
+  const collections = Array.from({ length: 32 }, (_, at) => `${at}${'€'.repeat(400)}`)
+  await replica.open({ urls: [proxy.url], tenant: tenant.name, consumer: { collections } })
+  await waitFor(() => reader.posts > 0, 'a request')
+  matches(t, await replica.reached(await tenant.put('key', 1)), { state: 'current', problem: null })
+  t.strictSame([proxy.catchUps, reader.link.isOpen, reader.link.reports], [1, true, []])
+})
+
 testClients('answers pings, and ignores pongs', async (t, adapter) => {
-  const reader = await Reader.open(t, adapter)
+  const reader = await Reader.open(t, adapter, node)
   const { client } = reader.link
   client.pong('unasked')
   for (const payload of ['', 'x'.repeat(125)]) {
@@ -279,7 +235,7 @@ testClients('answers pings, and ignores pongs', async (t, adapter) => {
 })
 
 testClients('accepts fragments that end within a character, with pings between them', async (t, adapter) => {
-  const reader = await Reader.open(t, adapter)
+  const reader = await Reader.open(t, adapter, node)
   const { client } = reader.link
   reader.link.onLines = (lines) => {
     for (const byte of lines) {
@@ -294,7 +250,7 @@ testClients('accepts fragments that end within a character, with pings between t
 })
 
 testClients('accepts frames that arrive in pieces', async (t, adapter) => {
-  const reader = await Reader.open(t, adapter)
+  const reader = await Reader.open(t, adapter, node)
   const { connection } = reader.link
   let sending = Promise.resolve()
   reader.link.onLines = (lines) => {
@@ -314,7 +270,7 @@ testClients('accepts frames that arrive in pieces', async (t, adapter) => {
 })
 
 testClients('reads and writes frames with each form of the length', async (t, adapter) => {
-  const reader = await Reader.open(t, adapter)
+  const reader = await Reader.open(t, adapter, node)
   const { link, replica, tenant } = reader
   // JSON allows spaces before a value.
   for (const length of [125, 126, 65_535, 65_536]) link.client.send('{"report":{"reportSeconds":5}}\n'.padStart(length))
@@ -327,9 +283,10 @@ testClients('reads and writes frames with each form of the length', async (t, ad
 })
 
 testClients('loses no change if its connection ends within a frame', async (t, adapter) => {
-  await Promise.all([1, 3, 'character', -1].map(async (end) => {
-    const reader = await Reader.open(t, adapter)
-    const { link, replica, tenant } = reader
+  const reader = await Reader.open(t, adapter, node)
+  const ends = [1, 3, 'character', -1]
+  for (const end of ends) {
+    const { link } = reader
     const forward = link.onLines
     link.onLines = (lines) => {
       if (!lines.includes('🙂')) return forward(lines)
@@ -337,64 +294,10 @@ testClients('loses no change if its connection ends within a frame', async (t, a
       link.freeze()
       link.connection.end(frame.subarray(0, typeof end === 'number' ? end : frame.indexOf('🙂') + 2))
     }
-    await reader.confirms('key', '🙂'.repeat(50))
-    await hasDataOf(t, replica, node.url, tenant.name)
-    t.equal(reader.proxy.catchUps, 2)
-  }))
-})
-
-testClients('notices a frozen WebSocket, although it gets pings', async (t, adapter) => {
-  const reader = await Reader.open(t, adapter)
-  const { link } = reader
-  link.freeze()
-  // A proxy can send pings while its node hangs.
-  const timer = setInterval(() => link.client.ping(), 500)
-  t.teardown(() => clearInterval(timer))
-  await reader.confirms('key', 1)
-  await waitFor(() => reader.link !== link && !link.isOpen, 'another WebSocket')
-  t.equal(reader.proxy.positions.filter((since) => since === 0).length, 1, 'only the first request loads all data')
-})
-
-testClients('moves to another WebSocket, and does not lose its feed if the upgrade is dropped', async (t, adapter, { name }) => {
-  const own = await startNode(t)
-  const reader = await (await Reader.create(t, adapter, 'pass', own)).start()
-  const { proxy } = reader
-  const { feed } = own.app
-  async function move (): Promise<void> {
-    await waitFor(() => feed.streams === 1, 'one stream')
-    const [old] = feed.listStreams()
-    // An attempt can time out on a busy machine.
-    await waitFor(() => {
-      old!.askToMove('all')
-      return waitFor(() => old!.hasEnded, 'the end of the old stream', 3).then(() => true, () => false)
-    }, 'the move')
+    await reader.confirms(`cut at ${end}`, '🙂'.repeat(50))
   }
-
-  await move()
-  await waitFor(() => reader.link.reports.length > 0, 'a report without a write')
-  await reader.confirms('moved', 1)
-  t.strictSame([proxy.links[0]!.isOpen, reader.link.isOpen, reader.posts], [false, true, 0])
-
-  const { length } = proxy.positions
-  const { upgradeCount, onUpgrade } = reader
-  reader.onUpgrade = respond(403)
-  feed.listStreams()[0]!.askToMove('all')
-  await waitFor(() => reader.upgradeCount > upgradeCount, 'the attempt')
-  await reader.confirms('refused', 1)
-  t.strictSame([proxy.positions.length, reader.link.isOpen], [length + 1, true], 'a move makes no second attempt')
-
-  reader.onUpgrade = onUpgrade
-  proxy.upgrades = 'hide'
-  // Java cannot read the response to its request for a WebSocket, so it stays.
-  if (name !== 'Java') {
-    await move()
-    await reader.confirms('plain', 1)
-    const { upgradeCount } = reader
-    await move()
-    t.equal(reader.upgradeCount, upgradeCount, 'a plain stream moves without an upgrade')
-  }
-  await reader.confirms('last', 1)
-  t.equal(proxy.catchUps, 1, 'the replica has never lost its feed')
+  await hasDataOf(t, reader.replica, node.url, reader.tenant.name)
+  t.equal(reader.proxy.catchUps, 1 + ends.length)
 })
 
 testClients('takes a trial on its WebSocket', async (t, adapter) => {
