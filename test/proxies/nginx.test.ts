@@ -1,18 +1,16 @@
 import { once } from 'node:events'
-import { readFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { join } from 'node:path'
 import { test, type Test } from 'tap'
 import { openCall } from '../../cli/api/call.ts'
 import { StreamReader } from '../feeds/stream-reader.ts'
 import { matches } from '../support/matches.ts'
 import { keysPath, startNodeWithCollection } from '../support/node.ts'
-import { project } from '../support/project.ts'
 import { startNginx } from '../support/proxies.ts'
 import { without } from '../support/requirements.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { UploadClient } from '../uploads/upload-client.ts'
+import { nginxExample } from './examples.ts'
 
 const skip = without('nginx')
 
@@ -22,11 +20,7 @@ const skip = without('nginx')
  * @param directives additional directives for the `http` block
  */
 async function startDocumentedNginx (t: Test, nodeUrl: string, directives = ''): Promise<string> {
-  const page = await readFile(join(project, 'docs/operating/cluster.md'), 'utf8')
-  const config = /```nginx\n(.*?)```/s.exec(page)![1]!
-  const url = await startNginx(t, (port) => directives + config
-    .replace(/( *server 10\.0\.0\.\d:9000;\n)+/, `server ${new URL(nodeUrl).host};\n`)
-    .replace('listen 80;', `listen 127.0.0.1:${port};`))
+  const url = await startNginx(t, (port) => directives + nginxExample(nodeUrl, port))
   return `${url}/config`
 }
 

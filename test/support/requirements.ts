@@ -12,6 +12,7 @@ const packages = {
   faketime: 'Debian package: faketime',
   gcc: 'Debian package: gcc',
   go: 'conda-forge package: go',
+  haproxy: 'Debian package: haproxy',
   helm: 'conda-forge package: kubernetes-helm',
   ip: 'Debian package: iproute2',
   javac: 'Debian package: default-jdk-headless',
