@@ -34,6 +34,8 @@ if (part === 'tlsConnectionListener') {
   const socket = new TLSSocket(new Socket())
   for (const handle of [socket._handle, socket._handle._parent]) hide(Object.getPrototypeOf(handle), part)
   socket.destroy()
+} else if (part === '_sharedCreds') {
+  hide(Server.prototype, part)
 } else {
   hide(part in Socket.prototype ? Socket.prototype : Duplex.prototype, part)
 }

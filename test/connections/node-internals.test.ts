@@ -18,7 +18,8 @@ const host = '127.0.0.1'
 const nodeArgs = ['--import', join(project, 'test/connections/hide-part.js')]
 
 const features = {
-  parser: 'fast path and pacing of pipelined requests',
+  parser: ['fast path and pacing of pipelined requests', 'WebSockets'],
+  _sharedCreds: 'TLS handshakes without session tickets',
   _final: 'pacing of closing connections',
   _destroy: 'pacing of closing connections',
   tlsConnectionListener: 'ordering of TLS handshakes',
@@ -45,7 +46,7 @@ for (const [part, feature] of Object.entries(features)) {
     const node = await startNodeProcess(t, { ...settings, HIDDEN_PART: part }, { nodeArgs })
     const port = Number(new URL(node.url).port)
     const warnings = node.lines.filter((line) => line.includes('unsupported')).map((line) => JSON.parse(line).msg)
-    t.strictSame(warnings, [`${feature} disabled, unsupported Node.js version`])
+    t.strictSame(warnings, [feature].flat().map((name) => `${name} disabled, unsupported Node.js version`))
 
     await send(connect(port, host), 'not a handshake\r\n').closed
     // Handshakes take turns only if more than 16 run at a time.
@@ -60,6 +61,7 @@ for (const [part, feature] of Object.entries(features)) {
 
       const stream = send(open(), 'GET /changes HTTP/1.1\r\nhost: localhost\r\naccept: text/event-stream\r\n\r\n')
       await once(stream.socket, 'data')
+      t.equal(stream.text.includes('changewell-websocket: true'), part !== 'parser')
       t.equal((await ask(port, '/changes', { ca, method: 'POST', body: { data: name } })).status, 201)
       await waitFor(() => stream.text.includes(`"${name}"`), 'the change')
       stream.socket.write('malformed\r\n\r\n')

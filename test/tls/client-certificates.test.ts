@@ -1,6 +1,8 @@
+import { X509Certificate } from 'node:crypto'
 import pino from 'pino'
 import { test, type Test } from 'tap'
 import type { CertificateRequest } from '../../cli/certificates/issue.ts'
+import { commonNameOf } from '../../plugins/tls/certificates.ts'
 import { bearer, files } from '../auth/files.ts'
 import { loadConfig } from '../../app/config-loader.ts'
 import { type Config } from '../../app/config.ts'
@@ -82,4 +84,11 @@ test('adds the certificate subject to the request log', async (t) => {
 test('if there is no policy, callers with a certificate have full access', async (t) => {
   const call = await start(t, {}, 'required')
   t.equal((await call('/cluster/members', { commonName: 'any' })).status, 200)
+})
+
+test('reads the same common name as the legacy object of Node.js', async (t) => {
+  for (const commonName of ['web', 'Grün Straße', 'a=b', 'a,CN=admin', 'a\nCN=admin', 'a + CN=admin', '#41', ' padded ', 'a\\b', '"a"']) {
+    const certificate = new X509Certificate(leaf(authority(), { commonName }).certificate)
+    t.strictSame([commonNameOf(certificate), certificate.toLegacyObject().subject.CN], [commonName, commonName])
+  }
 })

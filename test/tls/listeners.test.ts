@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { connect as connectHttp2, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2'
-import { connect } from 'node:net'
+import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { test, type Test } from 'tap'
 import { run } from '../app/command.ts'
@@ -174,10 +174,26 @@ test('refuses to start with an invalid TLS configuration and reports all faults'
 test('serves clients while 1000 connections never finish their handshake', async (t) => {
   const { port } = await startNode(t, { ...new PemFolder(t).server(leaf(ca)), connectionsMax: 1000 })
   const sockets = Array.from({ length: 1000 }, () => connect(port, '127.0.0.1').on('error', () => {}))
+  for (const socket of sockets) socket.write('\x16')
   t.teardown(() => { for (const socket of sockets) socket.destroy() })
   let closed = 0
   await new Promise<void>((resolve) => {
     for (const socket of sockets) socket.once('close', () => { if (++closed === 1000 - 256) resolve() })
   })
   t.equal((await ask(port, '/livez', { ca: ca.certificate })).status, 200)
+})
+
+test('keeps connections that have sent nothing until the node is full', async (t) => {
+  // With the reserve, the node has 500 places.
+  const { app, port } = await startNode(t, { ...new PemFolder(t).server(leaf(ca)), connectionsMax: 400 })
+  const sockets: Socket[] = []
+  t.teardown(() => { for (const socket of sockets) socket.destroy() })
+  while (sockets.length < 510) {
+    sockets.push(connect(port, '127.0.0.1').on('error', () => {}))
+    await once(app.server, 'connection')
+  }
+  t.equal((await ask(port, '/livez', { ca: ca.certificate })).status, 200)
+  await waitFor(() => sockets[11]!.closed, 'the oldest connections to close')
+  t.equal(sockets.findIndex(({ closed }) => !closed), 12)
+  await t.resolves(once(connectTls({ socket: sockets[12]!, host: '127.0.0.1', ca: ca.certificate }), 'secureConnect'))
 })

@@ -1,9 +1,11 @@
 /* The clients run in the process of the node, so that all of them can act between two of its turns. */
-import { once } from 'node:events'
+import { constants } from 'node:crypto'
+import { EventEmitter, once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { connect as connectTls } from 'node:tls'
 import { test, type Test } from 'tap'
+import { ClientHello } from '../../plugins/connections/client-hello.ts'
 import { authority, leaf, PemFolder } from '../support/certificates.ts'
 import { startNode, type TestNode } from '../support/node.ts'
 import { assertAtMost, largestStep, sampleTurns } from '../support/turns.ts'
@@ -115,4 +117,32 @@ test('completes a first message that arrives in parts', async (t) => {
   for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate)
   for (const socket of sockets) socket.write(replicaHello.subarray(-1))
   await t.resolves(waitFor(() => answered.length === 100, 'all handshakes'))
+})
+
+test('gives a session to other callers, but not to a replica', async (t) => {
+  const { port } = await startSecureNode(t)
+  async function isResumed (protocols: string[]): Promise<boolean> {
+    const options = { host: '127.0.0.1', port, ca: ca.certificate, ALPNProtocols: protocols }
+    const first = connectTls(options)
+    const [session] = await once(first, 'session')
+    const second = connectTls({ ...options, session })
+    t.teardown(() => { for (const socket of [first, second]) socket.destroy() })
+    await once(second, 'secureConnect')
+    return second.isSessionReused()
+  }
+  t.strictSame([await isResumed(['http/1.1']), await isResumed(reconnecting)], [true, false])
+})
+
+test('finds out from the first message whether a client can resume a session', async (t) => {
+  function wantsTickets (message: Buffer): boolean {
+    const socket = new EventEmitter()
+    const hello = new ClientHello(socket as Socket, () => {})
+    socket.emit('data', message)
+    return hello.wantsTickets
+  }
+  const withoutTickets = await new Promise<Buffer>((resolve) => {
+    connectTls({ socket: new Duplex({ read () {}, write: resolve }), maxVersion: 'TLSv1.2', secureOptions: constants.SSL_OP_NO_TICKET })
+  })
+  t.strictSame([otherHello, withoutTickets].map(wantsTickets), [true, false])
+  t.strictSame([withoutTickets.subarray(0, -1), Buffer.from('GET')].map(wantsTickets), [true, true], 'the default is safe')
 })
