@@ -20,7 +20,7 @@ const noRoots = { ca: [] }
 
 const tlsProbes = {
   'ordering of TLS handshakes': () => new TlsServer(noRoots).listenerCount('connection') === 1,
-  'TLS handshakes without session tickets': () => '_sharedCreds' in new TlsServer(noRoots),
+  'TLS handshakes without session tickets': () => Boolean((new TlsServer(noRoots) as PrivateTlsServer)._sharedCreds),
   'pacing of running TLS handshakes': () => probeTls(canSetReading),
   'logging of addresses after failed TLS handshakes': () => probeTls((socket) => socket._parent instanceof Socket),
 }
@@ -143,6 +143,7 @@ export function takeTlsStarter (server: PrivateTlsServer): StartTls | null {
   server.off('connection', start)
   return (socket, context) => {
     const usual = server._sharedCreds
+    if (usual === undefined) return start.call(server, socket)
     server._sharedCreds = context ?? usual
     try {
       start.call(server, socket)

@@ -3,7 +3,7 @@ import { WebSocketServer, type WebSocket } from 'ws'
 import { Problem } from '../../model/problem.ts'
 import { canReplaceParser, listenersOfParser } from '../connections/node-internals.ts'
 
-/** The largest report has about half of this size. */
+/** The largest report has about half of this size, unless it has needless escapes. */
 const messageBytesMax = 32 * 1024
 
 const server = new WebSocketServer({

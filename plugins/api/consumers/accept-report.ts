@@ -43,7 +43,7 @@ export function acceptReport (app: FastifyInstance, request: ReportRequest, tena
   const consumerId = request.headers['changewell-consumer']
   const streamKey = consumerId === undefined ? undefined : processKey(tenant.id, identity, consumerId)
   const root = identity === null ? undefined : ownerOf(app.database, identity)
-  // A replica reports before it follows the feed. A consumer with an open stream has thus arrived earlier.
+  // Libraries up to 0.4.0 report before they follow the feed, and then need a second connection.
   const hasArrived = streamKey !== undefined && recorder.hasStream(streamKey)
   const arriving = hasArrived ? 0 : app.tls.replicas.size + app.feed.finiteStreams
   const intervalSeconds = request.body.intervalSeconds ?? reports.intervalSecondsOf(tenant.id, root, arriving)

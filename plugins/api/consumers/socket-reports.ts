@@ -1,14 +1,16 @@
 import type { FastifyRequest } from 'fastify'
+import { EnvelopeParser, type EnvelopeLimits } from '../../../model/json/envelope.ts'
 import { invalidField, Problem } from '../../../model/problem.ts'
 import type { MessageHandler } from '../../feed/socket-outlet.ts'
-import { parseIfSmall } from '../../http/json/large-body.ts'
-import { envelopeLimits } from '../../http/json/limits.ts'
 import { explain } from '../../http/problems/reason.ts'
 import { toProblem } from '../../http/problems/translate.ts'
 import { acceptReport, newestRevisionIn, type ReportBody } from './accept-report.ts'
 import { report as reportSchema } from './report-schema.ts'
 
 const retrySecondsMax = 30
+
+/** A report has far fewer values. Parsing thousands of them would hold up the reports of other readers. */
+const limits: EnvelopeLimits = { depthMax: 4, valuesMax: 200, membersMax: 100, stringBytesMax: 32 * 1024 }
 
 /**
  * Accepts reports on the WebSocket of a stream, with the current permissions of its caller. Most reports get no answer,
@@ -48,7 +50,9 @@ function lineOf (report: object): string {
 
 /** @throws Problem INVALID_JSON, INVALID_FIELD */
 function parse (request: FastifyRequest, message: Buffer): ReportBody {
-  const body = parseIfSmall(message, envelopeLimits(request.server.config))
+  const parser = new EnvelopeParser(message, limits)
+  parser.advance(message.length)
+  const body = parser.value
   const isValid = request.compileValidationSchema(reportSchema, 'body')
   if (!isValid(body)) throw new Problem('INVALID_FIELD', explain(isValid.errors!, 'body'))
   return body as ReportBody
