@@ -57,7 +57,7 @@ export async function crowd (setup: RushSetup, count: number, etcd: EtcdCells, i
     startReplicas({ url: `https://127.0.0.1:${leader.port}`, certs, count, gap: '0s', 'at-once': count }),
     allConnected(),
   ]), etcd.start)
-  await measure('all confirm a write, most on a second, new connection', confirm)
+  await measure('all confirm a write', confirm)
   await measure('all confirm another write', confirm)
   await measure('all are idle', () => sleep(idleMs))
   // The replicas stand still until the other callers have their connections again.

@@ -61,8 +61,6 @@ export async function rollingRestart (setup: RushSetup, count: number, idleMs: n
     rows.push(`| ${cells.join(' | ')} |`)
   }
 
-  // Each replica opens its second connection.
-  await putAndWait()
   await measure('no restart', () => sleep(idleMs))
   for (const at of cluster.nodes.keys()) await measure(`restart of node ${at + 1}`, () => cluster.restart(at, 'SIGTERM'))
   await measure('until each node is within 20% of even', async () => {
