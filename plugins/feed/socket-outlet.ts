@@ -12,7 +12,8 @@ const turns = new TurnQueue(256)
 /** A reader loses its connection if this many of its frames wait for a turn, or this many answers are unsent. */
 const backlogMax = 64
 
-const asText = { binary: false }
+/** A copy of a larger chunk for each slow reader would take too much memory. */
+const framedBytesMax = 8 * 1024
 
 /** RFC 6455, section 7.4.1. */
 const closeCodes = { normal: 1000, goingAway: 1001 }
@@ -46,8 +47,11 @@ export class SocketOutlet implements Outlet {
   }
 
   write (bytes: Buffer): boolean {
-    this.#socket.send(bytes, asText)
-    return this.response.socket?.writableNeedDrain !== true
+    const { socket: connection } = this.response
+    if (connection === null || this.#socket.readyState !== this.#socket.OPEN) return true
+    if (bytes.length <= framedBytesMax) connection.write(frameOf(bytes))
+    else this.#socket.send(bytes, { binary: false })
+    return !connection.writableNeedDrain
   }
 
   end (isShutdown: boolean): void {
@@ -77,6 +81,21 @@ export class SocketOutlet implements Outlet {
     this.#unsentAnswers++
     return () => { this.#unsentAnswers-- }
   }
+}
+
+let lastFramed: { bytes: Buffer, frame: Buffer } | null = null
+
+/**
+ * Returns a text frame (RFC 6455, section 5.2), which many streams send one after another. The library would build it
+ * for each of them, and write it in two parts. Without compression, it has no queue that this frame could overtake.
+ */
+function frameOf (bytes: Buffer): Buffer {
+  if (lastFramed?.bytes !== bytes) {
+    const { length } = bytes
+    const head = length < 126 ? [0x81, length] : [0x81, 126, length >> 8, length & 0xff]
+    lastFramed = { bytes, frame: Buffer.concat([Buffer.from(head), bytes]) }
+  }
+  return lastFramed.frame
 }
 
 function ignore (): void {}

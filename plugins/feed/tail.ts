@@ -53,8 +53,13 @@ export function encodeProgress (framing: Framing, lastRevision: number, atEnd: b
   const progress = advice === undefined
     ? `{"lastRevision":${lastRevision},"atEnd":${atEnd}}`
     : JSON.stringify({ lastRevision, atEnd, ...advice })
-  return Buffer.from(framing === 'sse' ? `id: ${lastRevision}\nevent: progress\ndata: ${progress}\n\n` : `{"progress":${progress}}\n`)
+  const text = framing === 'sse' ? `id: ${lastRevision}\nevent: progress\ndata: ${progress}\n\n` : `{"progress":${progress}}\n`
+  if (text !== lastProgress.text) lastProgress = { text, bytes: Buffer.from(text) }
+  return lastProgress.bytes
 }
+
+/** Thousands of streams send the same heartbeat, and then also share its frame. */
+let lastProgress = { text: '', bytes: Buffer.alloc(0) }
 
 /** Approximate memory for the objects of one frame. */
 const frameOverheadBytes = 400

@@ -16,6 +16,10 @@ const mediaTypes = { sse: 'text/event-stream; charset=utf-8', ndjson: 'applicati
 export function openOutlet (request: FastifyRequest, reply: FastifyReply, framing: Framing): Outlet | null {
   request.blocked = true
   reply.header('changewell-heartbeat-seconds', request.server.config.streamHeartbeatSeconds)
+  // The head and the first lines then need only one system call.
+  const socket = request.raw.httpVersionMajor === 1 ? reply.raw.socket : null
+  socket?.cork()
+  process.nextTick(() => socket?.uncork())
   if (asksForWebSocket(request)) return openSocket(request, reply)
   reply.header('content-type', mediaTypes[framing])
   reply.header('x-accel-buffering', 'no')
