@@ -111,7 +111,7 @@ for (const { name, program, hasWebSockets, start } of setups) {
     await check('after a reload')
 
     await node.app.close()
-    await waitFor(async () => (await Promise.all(replicas.map((each) => each.status()))).every(({ state }) => state === 'stale'), 'the outage')
+    for (const replica of replicas) await waitFor(async () => (await replica.status()).state === 'stale', 'the outage')
     node = await startNodeAt(t, port, dataDir)
     await check('after a restart')
 
