@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { WebSocket, WebSocketServer } from 'ws'
-import type { ConsumerReport } from '../../model/consumer.ts'
+import type { ReportBody } from '../../plugins/api/consumers/accept-report.ts'
 import { listenersOfParser } from '../../plugins/connections/node-internals.ts'
 
 export function asksForUpgrade ({ headers }: IncomingMessage): boolean {
@@ -26,7 +26,7 @@ export class SocketLink {
   /** The connection of the client, for frames that `client` cannot send. */
   readonly connection: Socket
   /** All reports so far, also those that were not forwarded. */
-  readonly reports: ConsumerReport[] = []
+  readonly reports: ReportBody[] = []
   /** Handles each message of the node. */
   onLines = (lines: Buffer): void => { this.client.send(lines, { binary: false }) }
   readonly #node: WebSocket
@@ -66,4 +66,4 @@ export class SocketLink {
 }
 
 /** The proxy calls this function for each report on a WebSocket. */
-export type ReportFault = (report: ConsumerReport, link: SocketLink) => void
+export type ReportFault = (report: ReportBody, link: SocketLink) => void
