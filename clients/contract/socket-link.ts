@@ -1,8 +1,10 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { WebSocket, WebSocketServer } from 'ws'
-import type { ReportBody } from '../../plugins/api/consumers/accept-report.ts'
+import type { ConsumerReport } from '../../model/consumer.ts'
 import { listenersOfParser } from '../../plugins/connections/node-internals.ts'
+
+type SentReport = ConsumerReport & { stopped?: true, failed?: true }
 
 export function asksForUpgrade ({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'websocket'
@@ -26,7 +28,7 @@ export class SocketLink {
   /** The connection of the client, for frames that `client` cannot send. */
   readonly connection: Socket
   /** All reports so far, also those that were not forwarded. */
-  readonly reports: ReportBody[] = []
+  readonly reports: SentReport[] = []
   /** Handles each message of the node. */
   onLines = (lines: Buffer): void => { this.client.send(lines, { binary: false }) }
   readonly #node: WebSocket
@@ -66,4 +68,4 @@ export class SocketLink {
 }
 
 /** The proxy calls this function for each report on a WebSocket. */
-export type ReportFault = (report: ReportBody, link: SocketLink) => void
+export type ReportFault = (report: SentReport, link: SocketLink) => void

@@ -93,8 +93,10 @@ for (const { name, program, hasWebSockets, start } of setups) {
       for (const key of [`${moment} 1`, `${moment} 2`]) {
         const { revision } = (await node.put(`${keysPath}/${encodeURIComponent(key)}`, { data: 1 })).body
         written.push(key)
-        const confirmations = async (): Promise<number> => (await consumers()).filter((each) => each.revision >= revision).length
-        await waitFor(async () => await confirmations() === replicas.length, `all confirmations ${moment}`, 60)
+        await waitFor(async () => {
+          const confirmed = (await consumers()).filter((each) => each.revision >= revision)
+          return confirmed.length === replicas.length
+        }, `all confirmations ${moment}`, 60)
       }
       await waitFor(async () => await metric('streams') === replicas.length, 'one stream for each replica')
       t.equal(await metric('websockets'), hasWebSockets ? replicas.length : 0, `WebSockets ${moment}`)
