@@ -68,6 +68,6 @@ function parseHead (bytes: Buffer): Head | null {
   const isLongControl = opcode >= opcodes.close && length > shortMax
   if ((length & maskBit) !== 0 || isLongControl) throw new SyntaxError('A frame of the WebSocket is damaged')
   if (length === length16) return bytes.length < 4 ? null : { opcode, start: 4, length: bytes.readUInt16BE(2) }
-  if (length === length64) return bytes.length < 10 ? null : { opcode, start: 10, length: Number(bytes.readBigUInt64BE(2)) }
-  return { opcode, start: 2, length }
+  if (length !== length64) return { opcode, start: 2, length }
+  return bytes.length < 10 ? null : { opcode, start: 10, length: Number(bytes.readBigUInt64BE(2)) }
 }
