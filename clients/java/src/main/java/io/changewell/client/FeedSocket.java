@@ -27,6 +27,8 @@ import java.util.function.DoubleConsumer;
 final class FeedSocket implements Lines, WebSocket.Listener {
     /** Limits the unread text. HttpClient passes a message in parts of at most 16 KiB. */
     private static final int PARTS_MAX = 64;
+    /** A node closes the connection after a larger message. */
+    private static final int REPORT_BYTES_MAX = 32 * 1024;
     private static final String ANSWER_START = "{\"report\":";
     private static final Object END = new Object();
 
@@ -86,10 +88,12 @@ final class FeedSocket implements Lines, WebSocket.Listener {
         return (String) unread.next();
     }
 
-    /** Returns false if the connection has ended. Calls must not overlap. */
+    /** Returns false if the report is too large, or the connection has ended. Calls must not overlap. */
     boolean send(String report) throws InterruptedException {
+        byte[] bytes = Json.encode(report);
+        if (bytes.length > REPORT_BYTES_MAX) return false;
         try {
-            socket.join().sendText(new String(Json.encode(report), StandardCharsets.UTF_8), true).get();
+            socket.join().sendText(new String(bytes, StandardCharsets.UTF_8), true).get();
             return true;
         } catch (ExecutionException lost) {
             return false;
