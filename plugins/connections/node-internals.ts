@@ -1,12 +1,12 @@
 /* All uses of undocumented parts of Node.js. A node serves without each of them: see docs/internals/pacing.md. */
 import { createServer, IncomingMessage, ServerResponse } from 'node:http'
-import { Socket, type Server } from 'node:net'
-import { PassThrough, type Duplex } from 'node:stream'
+import { Socket, type Server, type SocketConstructorOpts } from 'node:net'
+import { Duplex, PassThrough } from 'node:stream'
 import { Server as TlsServer, TLSSocket, type SecureContext } from 'node:tls'
 
 interface PrivateSocket extends Socket {
   parser?: { incoming?: IncomingMessage | null } | null
-  _handle?: { readStart?: () => void, readStop?: () => void } | null
+  _handle?: { readStart?: () => void, readStop?: () => void, useUserBuffer?: (buffer: Buffer) => void } | null
   _httpMessage?: ServerResponse | null
   _parent?: Socket | null
 }
@@ -29,6 +29,7 @@ const tlsProbes = {
 const probes = {
   'fast path and pacing of pipelined requests': canInterceptInput,
   WebSockets: canInterceptInput,
+  'shared read buffer': () => probeTls(canShareReadBuffer),
   'pacing of closing connections': () => [Socket.prototype._final, Socket.prototype._destroy].every(Boolean),
   ...tlsProbes,
   'responses to malformed requests on used connections' (socket: PrivateSocket) {
@@ -93,6 +94,48 @@ export function interceptInput (socket: Socket, receive: Parse): Parse {
   const parse = socket.listeners('data')[0] as Parse
   socket.on('data', receive).off('data', parse)
   return parse
+}
+
+const sharedBuffer = Buffer.allocUnsafeSlow(64 * 1024)
+
+/** The fields in which a socket keeps the option `onread`, which only the sockets of clients accept. */
+const onreadFields = findOnreadFields()
+
+function findOnreadFields (): Record<symbol, unknown> {
+  const onread = { buffer: sharedBuffer, callback: onSharedRead }
+  const socket = new Socket({ onread } as SocketConstructorOpts)
+  const fields = Object.getOwnPropertySymbols(socket).map((key) => [key, Reflect.get(socket, key)])
+  return Object.fromEntries(fields.filter(([, value]) => value === sharedBuffer || value === onSharedRead))
+}
+
+function canShareReadBuffer ({ _handle: handle }: PrivateSocket): boolean {
+  return Reflect.ownKeys(onreadFields).length === 2 && handle?.useUserBuffer !== undefined
+}
+
+/**
+ * Makes the reads of a socket cheaper. For each read, Node.js otherwise allocates 64 KiB, moves the data to a second
+ * allocation, and schedules a task to read more. The socket still emits its chunks, and can pause. Call this once.
+ */
+export function shareReadBuffer (socket: PrivateSocket): void {
+  if (!canShareReadBuffer(socket)) return
+  // With `onread`, the methods of `Socket` would stop reading at each pause, and miss the end of the connection.
+  const { pause, resume, read } = Duplex.prototype
+  Object.assign(socket, onreadFields, { pause, resume, read })
+  socket._handle!.useUserBuffer!(sharedBuffer)
+}
+
+/** Returns false if the socket must stop reading. */
+function onSharedRead (this: Socket, bytes: number): boolean {
+  const chunk = Buffer.allocUnsafe(bytes)
+  sharedBuffer.copy(chunk, 0, 0, bytes)
+  if (!isFlowing(this)) return this.push(chunk)
+  this.emit('data', chunk)
+  // If a listener has paused the socket, the stream must learn that its read has ended.
+  return isFlowing(this) || this.push(Buffer.alloc(0))
+}
+
+function isFlowing (socket: Socket): boolean {
+  return socket.readableFlowing === true && socket.readableLength === 0
 }
 
 export function canReplaceParser (): boolean {

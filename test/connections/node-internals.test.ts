@@ -20,6 +20,7 @@ const nodeArgs = ['--import', join(project, 'test/connections/hide-part.js')]
 const features = {
   parser: ['fast path and pacing of pipelined requests', 'WebSockets'],
   _sharedCreds: 'TLS handshakes without session tickets',
+  useUserBuffer: 'shared read buffer',
   _final: 'pacing of closing connections',
   _destroy: 'pacing of closing connections',
   tlsConnectionListener: 'ordering of TLS handshakes',

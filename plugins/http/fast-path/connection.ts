@@ -2,7 +2,7 @@ import { performance } from 'node:perf_hooks'
 import { maxHeaderSize, STATUS_CODES, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { isDeepStrictEqual } from 'node:util'
-import { hasParser, interceptInput, type Parse } from '../../connections/node-internals.ts'
+import { hasParser, interceptInput, shareReadBuffer, type Parse } from '../../connections/node-internals.ts'
 import { match, templateOf, type Match, type Template } from './template.ts'
 
 declare module 'http' {
@@ -105,6 +105,7 @@ export class Connection {
   allow (handler: FastHandler): void {
     const template = this.#isDisabled || !this.#isResponding ? null : templateOf(this.#head)
     if (template === null) return
+    if (this.#templates.length === 0) shareReadBuffer(this.#socket)
     const others = this.#templates.filter((other) => !isDeepStrictEqual(other.template, template))
     this.#templates = [{ template, handler }, ...others].slice(0, templatesMax)
   }
