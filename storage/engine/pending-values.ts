@@ -43,6 +43,8 @@ export class PendingValue implements CachedKey, KeyState {
   historyBytes = 0
   older: PendingValue | null = null
   newer: PendingValue | null = null
+  /** The result of `encode`, which would otherwise parse the change for each read. */
+  row: Buffer | null = null
 
   constructor ({ tenant, collection, key }: CachedKey, storedRevision: number) {
     this.tenant = tenant
@@ -57,7 +59,7 @@ export class PendingValue implements CachedKey, KeyState {
 
   /** Returns the row for the family `entries`. */
   encode (): Buffer {
-    return encodeValue(this.change)
+    return (this.row ??= encodeValue(this.change))
   }
 }
 
@@ -124,6 +126,7 @@ export class PendingValues {
       pending.slab = change.slab
       pending.start = change.start
       pending.end = change.end
+      pending.row = null
       pending.historyBytes = this.#historyBytes
       this.#append(pending)
     }
