@@ -1,3 +1,5 @@
+import { BoundedMap } from '../../lib/bounded-map.ts'
+
 /**
  * A JSON value kept as text, from the request to the disk and back to the reader. Large integers, member order and
  * duplicate members survive unchanged.
@@ -22,6 +24,17 @@ export class RawJson {
 
 export function jsonBytes (value: unknown): Buffer {
   return Buffer.from(JSON.stringify(value))
+}
+
+const [quote, backslash] = [0x22, 0x5c]
+
+/** Returns a string as JSON, without the quotes. For a short string, this is faster than `JSON.stringify`. */
+export function escaped (text: string): string {
+  for (let at = 0; at < text.length; at++) {
+    const unit = text.charCodeAt(at)
+    if (unit < 0x20 || unit > 0x7e || unit === quote || unit === backslash) return JSON.stringify(text).slice(1, -1)
+  }
+  return text
 }
 
 /** The JSON texts of members, by names that need no escapes. Undefined omits a member. */
@@ -67,20 +80,20 @@ const escapes = ['\\u0085', '\\u2028', '\\u2029'].map((escape) => Buffer.from(es
 export function escapeLineSeparators (json: Buffer): Buffer {
   if (!lineSeparators.some((separator) => json.includes(separator))) return json
   // A regular expression takes a second for a large value that consists of these characters.
-  const escaped = Buffer.allocUnsafe(3 * json.length)
+  const result = Buffer.allocUnsafe(3 * json.length)
   let to = 0
   for (let from = 0; from < json.length; from++) {
     const byte = json[from]!
     const isNextLine = byte === 0xc2 && json[from + 1] === 0x85
     if (!isNextLine && (byte !== 0xe2 || json[from + 1] !== 0x80 || (json[from + 2]! & 0xfe) !== 0xa8)) {
-      escaped[to++] = byte
+      result[to++] = byte
       continue
     }
     from += isNextLine ? 1 : 2
     const escape = escapes[isNextLine ? 0 : 1 + (json[from]! & 1)]!
-    for (let at = 0; at < 6; at++) escaped[to++] = escape[at]!
+    for (let at = 0; at < 6; at++) result[to++] = escape[at]!
   }
-  return Buffer.from(escaped.subarray(0, to))
+  return Buffer.from(result.subarray(0, to))
 }
 
 /** Cache of the last result. Many writes have the same timestamp, and each timestamp is formatted more than once. */
@@ -88,8 +101,30 @@ let last = { timestamp: NaN, text: '' }
 
 /** Formats milliseconds since 1970 as ISO 8601. */
 export function timestampText (timestamp: number): string {
-  if (timestamp !== last.timestamp) last = { timestamp, text: new Date(timestamp).toISOString() }
+  if (timestamp !== last.timestamp) last = { timestamp, text: `${dateText(timestamp)}T${timeText(timestamp)}Z` }
   return last.text
+}
+
+const dayMs = 86_400_000
+
+/** `toISOString` would take a twentieth of the time of a get, so it runs only once for each day. */
+const dates = new BoundedMap<number, string>(4096)
+
+function dateText (timestamp: number): string {
+  const day = Math.floor(timestamp / dayMs)
+  if (!dates.has(day)) dates.set(day, new Date(timestamp).toISOString().split('T')[0]!)
+  return dates.get(day)!
+}
+
+const twoDigits = Array.from({ length: 100 }, (_, number) => String(number).padStart(2, '0'))
+
+function timeText (timestamp: number): string {
+  const ms = timestamp - Math.floor(timestamp / dayMs) * dayMs
+  const hours = twoDigits[Math.floor(ms / 3_600_000)]
+  const minutes = twoDigits[Math.floor(ms / 60_000) % 60]
+  const seconds = twoDigits[Math.floor(ms / 1000) % 60]
+  const hundredths = twoDigits[Math.floor(ms / 10) % 100]
+  return `${hours}:${minutes}:${seconds}.${hundredths}${ms % 10}`
 }
 
 /** Returns the JSON text that reports a committed change to its writer. */

@@ -1,5 +1,6 @@
 import type { Attribution } from '../../model/access.ts'
 import { BinaryReader, BinaryWriter, writeU32 } from '../../lib/binary.ts'
+import { escaped } from '../../model/json/raw-json.ts'
 import { reviewOf, type Review } from '../../model/proposal-record.ts'
 import { changeTypes, type ChangeType, type Expiry, type PromotionSource, type StoredValue } from '../../model/types.ts'
 import { flagOf, readExpiry, writeExpiry } from './expiry.ts'
@@ -145,15 +146,6 @@ export function encodeStoredChanges (changes: ReadonlyArray<Omit<Change, 'bytes'
 }
 
 const scopeLengthBytes = 4
-
-/** Returns a string as JSON, without the quotes. */
-function escaped (text: string): string {
-  for (let at = 0; at < text.length; at++) {
-    const unit = text.charCodeAt(at)
-    if (unit < 0x20 || unit > 0x7e || unit === quote || unit === backslash) return JSON.stringify(text).slice(1, -1)
-  }
-  return text
-}
 
 function notesOf ({ tags, author, expiry }: Scope, fields: ChangeFields): string {
   const { attribution, message, promotedFrom, lease, expired } = fields

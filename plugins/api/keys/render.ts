@@ -1,5 +1,5 @@
 import { crc32c } from '@node-rs/crc32'
-import { timestampText } from '../../../model/json/raw-json.ts'
+import { escaped, timestampText } from '../../../model/json/raw-json.ts'
 import type { StoredValue } from '../../../model/types.ts'
 import { expiryMembers } from '../../../storage/rows/change.ts'
 
@@ -17,7 +17,7 @@ const closing = Buffer.from('}')
 export function keyHead (value: ShownValue): string {
   const { key, revision, timestamp } = value
   const origin = value.from === undefined ? '' : originOf(value).text
-  return `{"key":${JSON.stringify(key)}${origin},"revision":${revision},"timestamp":"${timestampText(timestamp)}"${expiryMembers(value)}`
+  return `{"key":"${escaped(key)}"${origin},"revision":${revision},"timestamp":"${timestampText(timestamp)}"${expiryMembers(value)}`
 }
 
 let lastOrigin = { from: '', overrides: undefined as string | undefined, text: '', hash: 0 }
