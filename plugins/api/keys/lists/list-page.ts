@@ -7,7 +7,8 @@ import { keyHead, originOf, type Origin, type ShownValue } from '../render.ts'
  */
 export interface ListedKey {
   name: string
-  revision: number
+  /** In decimal, because each list joins the revisions for its entity tag. */
+  revision: string
   /** The JSON object with `data`, but without `from` and `overrides`. */
   text: string
   dataBytes: number
@@ -38,7 +39,9 @@ export function listedKey (value: ShownValue): ListedKey {
   const { key, revision, data, previousJson = '' } = value
   // Unlike `+`, `join` returns one flat string.
   const text = [binaryOf(keyHead(value)), dataMark, data.toString('latin1'), '}'].join('')
-  return { name: binaryOf(key), revision, text, dataBytes: data.length, previousLength: previousJson.length }
+  return {
+    name: binaryOf(key), revision: String(revision), text, dataBytes: data.length, previousLength: previousJson.length,
+  }
 }
 
 export function originText (origin: Origin): string {
