@@ -94,6 +94,7 @@ function needsVersion2 ({ type, promotedFrom, ttlSeconds, lease, keepsExpiry }: 
 
 /** Returns the reason why a cluster with this version must not get the command, or null. */
 export function versionRefusal (draft: CommandDraft, clusterVersion: number): Problem | null {
+  if (draft.kind === 'write' && clusterVersion === supportedClusterVersion) return null
   const required = versionFor(draft)
   return required > clusterVersion ? new Problem('CLUSTER_VERSION_TOO_LOW', { required, clusterVersion }) : null
 }
