@@ -158,7 +158,7 @@ export class PendingValues {
   #store (value: PendingValue, operations: RowOperations, cache: ValueCache): void {
     this.#unlink(value)
     this.#values.delete(value)
-    cache.set(value, storeValue(operations, value.change, value.storedRevision))
+    cache.set(value, storeValue(operations, value.change, value.storedRevision), value.row !== null)
   }
 
   /** Stores the revision at which a recovery must start. */

@@ -154,11 +154,15 @@ export class RowCache {
     return slot.value!
   }
 
-  /** Sets the new value of a row. Null means that the row was deleted. */
-  set (row: CachedKey, value: Buffer | null): void {
+  /**
+   * Sets the new value of a row. Null means that the row was deleted.
+   *
+   * @param hasReaders keeps the row even if its key is new
+   */
+  set (row: CachedKey, value: Buffer | null, hasReaders = false): void {
     // New keys skip the cache, or a bulk load would evict all other rows. The cache has no older value for such a key.
     // Counting an eviction makes later reads wait for the write.
-    if (this.#filter.add(row)) {
+    if (this.#filter.add(row) && !hasReaders) {
       this.#evictions++
       return
     }

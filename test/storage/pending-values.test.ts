@@ -99,6 +99,16 @@ test('stores the oldest values when their number or size reaches the limit', asy
   t.strictSame(await stored(), [true, true, false])
 })
 
+test('keeps a new key in memory after storing it, if it has been read', async (t) => {
+  const database = await Database.open(new MemoryStore(), { pendingValuesMax: 100 })
+  await apply(database, [beginning, writeOf([put('read', '1'), put('unread', '2')])])
+  const tenant = database.catalog.existingTenant(place.tenant)
+  const ids = { tenant: tenant.id, collection: database.catalog.collection(tenant, place.collection)!.id }
+  const row = await database.cache.load({ ...ids, key: 'read' })
+  await database.storeValues()
+  t.strictSame(['read', 'unread'].map((key) => database.cache.peek({ ...ids, key })), [row, undefined])
+})
+
 test('stores the new keys of a large batch at once, and keeps other values pending', async (t) => {
   const store = new MemoryStore()
   const database = await Database.open(store, { pendingValuesMax: 64 })
