@@ -11,8 +11,6 @@ const respondingMs = 5000
 /** The time of the file is renewed at this interval. */
 const touchMs = 2000
 
-/** Writing a process takes up to 0.1 ms. */
-const pauseMsPerProcess = 2
 const pauseMsMax = 15_000
 
 interface Line extends Deltas {
@@ -61,7 +59,7 @@ export class RosterFile {
     const responding = this.#rosters.all.filter(({ heardAt }) => heardAt > now - respondingMs)
     const state = `${clusterId} ${this.#rosters.version} ${responding.length}`
     const isChanged = state !== this.#saved.state
-    const pauseMs = isChanged ? Math.min(pauseMsMax, this.#rosters.processes.size * pauseMsPerProcess) : touchMs
+    const pauseMs = isChanged ? Math.min(pauseMsMax, this.#rosters.processes.size / 2) : touchMs
     if (!isLast && now < this.#saved.at + pauseMs) return
     this.#saved = { state, at: now }
     try {
