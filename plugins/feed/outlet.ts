@@ -1,11 +1,21 @@
 import type { ServerResponse } from 'node:http'
+import { onStalled } from '../http/stalled-clients/index.ts'
+
+export interface OutletListener {
+  /** Follows a `write` that has returned false. */
+  onDrain: () => void
+  /** Follows each kind of end. */
+  onClose: () => void
+  /** The client has taken none of the waiting data for `stallSeconds`. */
+  onStall: () => void
+  stallSeconds: number
+}
 
 /** The transport of one stream. */
 export interface Outlet {
   /** Has the send buffer, and can abort the connection. */
   readonly response: ServerResponse
-  /** `onDrain` follows a `write` that has returned false. `onClose` follows each kind of end. */
-  listen: (onDrain: () => void, onClose: () => void) => void
+  listen: (listener: OutletListener) => void
   /** Sends whole lines or events. Returns false if the send buffer is filling. */
   write: (bytes: Buffer) => boolean
   /** Ends the stream after the data in the send buffer. */
@@ -20,7 +30,8 @@ export class ResponseOutlet implements Outlet {
     this.response = response
   }
 
-  listen (onDrain: () => void, onClose: () => void): void {
+  listen ({ onDrain, onClose, onStall, stallSeconds }: OutletListener): void {
+    onStalled(this.response, stallSeconds, onStall)
     this.response.on('drain', onDrain).on('close', onClose).on('error', onClose)
   }
 

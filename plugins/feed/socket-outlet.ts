@@ -1,7 +1,8 @@
 import type { ServerResponse } from 'node:http'
 import type { WebSocket } from 'ws'
 import { TurnQueue } from '../../lib/pacing/turn-queue.ts'
-import type { Outlet } from './outlet.ts'
+import { onStalled, onStalledSender } from '../http/stalled-clients/index.ts'
+import type { Outlet, OutletListener } from './outlet.ts'
 
 /** Handles a message of the reader, and returns the line that answers it, if any. It must not throw. */
 export type MessageHandler = (message: Buffer) => string | null
@@ -40,8 +41,11 @@ export class SocketOutlet implements Outlet {
     socket.on('error', ignore)
   }
 
-  listen (onDrain: () => void, onClose: () => void): void {
-    this.response.socket!.on('drain', onDrain)
+  listen ({ onDrain, onClose, onStall, stallSeconds }: OutletListener): void {
+    const connection = this.response.socket!
+    connection.on('drain', onDrain)
+    onStalled(this.response, stallSeconds, onStall)
+    onStalledSender(connection, stallSeconds, onStall)
     // A report that counted after the end of its stream would show that a killed process is alive.
     this.#socket.on('close', () => this.#inTurn(onClose))
   }

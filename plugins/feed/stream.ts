@@ -1,7 +1,6 @@
 import { Problem } from '../../model/problem.ts'
 import { TurnQueue } from '../../lib/pacing/turn-queue.ts'
 import type { Page } from '../../storage/read/history.ts'
-import { onStalled } from '../http/stalled-clients/index.ts'
 import { buildChunk, chunkBytes, type Chunk, type Reader, type ChunkCache } from './chunks.ts'
 import { endAtAccessChange } from './page.ts'
 import { JointSlices } from './joint-slices.ts'
@@ -85,13 +84,16 @@ export class FeedStream {
   constructor (options: StreamOptions) {
     this.#options = options
     this.#cursor = options.since
-    const onDrain = (): void => {
-      this.#isBlocked = false
-      this.#releasePage()
-      this.pump()
-    }
-    options.outlet.listen(onDrain, () => this.end('client'))
-    onStalled(options.outlet.response, options.stallSeconds, () => this.end('stalled'))
+    options.outlet.listen({
+      onDrain: () => {
+        this.#isBlocked = false
+        this.#releasePage()
+        this.pump()
+      },
+      onClose: () => this.end('client'),
+      onStall: () => this.end('stalled'),
+      stallSeconds: options.stallSeconds,
+    })
   }
 
   get owner (): string {

@@ -66,6 +66,10 @@ export function acceptWebSocket ({ raw }: FastifyRequest, reply: FastifyReply): 
   server.on('headers', addHeaders)
   try {
     server.handleUpgrade(raw, socket, Buffer.alloc(0), (webSocket) => { accepted = webSocket })
+  } catch (error) {
+    // The library leaves a listener on the socket.
+    reply.header('connection', 'close')
+    throw error
   } finally {
     server.off('headers', addHeaders)
   }

@@ -92,6 +92,8 @@ test('ignores other upgrades and other routes, and explains an invalid handshake
   t.equal(await statusOf('GET', '/changes', { ...upgrade, 'sec-websocket-key': 'short' }), 400)
   t.equal(await statusOf('GET', '/changes', { ...upgrade, 'sec-websocket-version': '14' }), 400)
   t.equal(node.app.feed.streams, 0)
+  const [refusal] = await once(request(`${node.url}/changes`, { headers: { ...upgrade, 'sec-websocket-key': 'short' } }).end(), 'response')
+  t.equal(refusal.resume().headers.connection, 'close')
 })
 
 test('upgrades after the earlier responses of a connection, and then parses no request', async (t) => {
@@ -126,13 +128,16 @@ test('limits the buffer of a slow reader, and later sends the rest', async (t) =
   t.strictSame(reader.revisions, Array.from({ length: 40 }, (_, at) => at + 3))
 })
 
-test('closes a stalled reader, and keeps an idle one', async (t) => {
+test('closes stalled readers, even if they report, and keeps an idle one', async (t) => {
   const node = await startNodeWithCollection(t, { streamStallSeconds: 1, streamBufferBytesMax: 4096 })
   const idle = await SocketReader.open(t, `${node.url}/changes?tag=rare`)
   const stalled = await SocketReader.open(t, `${node.url}/changes`)
-  stalled.socket.pause()
+  const reporting = await SocketReader.open(t, `${node.url}/changes?tenant=acme`)
+  for (const { socket } of [stalled, reporting]) socket.pause()
+  const timer = setInterval(() => reporting.socket.send('{"name":"checkout","revision":2}'), 100)
+  t.teardown(() => clearInterval(timer))
   for (let count = 0; count < 40; count++) await node.put(`${keysPath}/key`, { data: 'x'.repeat(400_000) })
-  await waitFor(() => node.app.feed.ended.stalled === 1, 'the timeout')
+  await waitFor(() => node.app.feed.ended.stalled === 2, 'the timeout')
   await node.post('/changes', { data: 1, tags: ['rare'] })
   await idle.reached(43)
   t.equal(node.app.feed.streams, 1)

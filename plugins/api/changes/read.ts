@@ -149,7 +149,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'listChanges',
       summary: 'Read the change feed',
-      description: 'Returns changes in revision order, as one page. Add `block` for a long poll. Send `Accept: text/event-stream` or `Accept: application/x-ndjson` for a continuous stream, or open the URL as a WebSocket: see docs/internals/websocket.md.',
+      description: 'Returns changes in revision order, as one page. Add `block` for a long poll. Send `Accept: text/event-stream` or `Accept: application/x-ndjson` for a continuous stream. The URL also opens as a WebSocket, whose text messages have whole NDJSON lines. With `tenant`, it accepts the body of `POST /tenants/{tenant}/consumers` as a message.',
       tags: ['changes'],
       produces: feedTypes,
       headers: historyHeaders,

@@ -14,7 +14,7 @@ const limits: EnvelopeLimits = { depthMax: 4, valuesMax: 200, membersMax: 100, s
 
 /**
  * Accepts reports on the WebSocket of a stream, with the current permissions of its caller. Most reports get no answer,
- * which would double their cost. See docs/internals/websocket.md.
+ * because an answer doubles the cost. See docs/internals/websocket.md.
  *
  * @param tenantId the tenant of the stream, or undefined if it has none
  */
@@ -62,7 +62,7 @@ function parse (request: FastifyRequest, message: Buffer): ReportBody {
 function accept (request: FastifyRequest, tenantId: number | undefined, body: ReportBody): number {
   const { server: app, caller } = request
   const { database, feed } = app
-  if (tenantId === undefined) throw invalidField('tenant', 'must name an existing tenant in the URL of a WebSocket that gets reports')
+  if (tenantId === undefined) throw invalidField('tenant', 'is missing. To send reports, open the WebSocket with ?tenant=NAME')
   app.runChecks(request)
   app.access.of(request).assert('read', String(tenantId))
   const tenant = database.catalog.existingTenant(String(tenantId))

@@ -1,4 +1,5 @@
 import type { ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { closeDeadConnections } from './dead-connections.ts'
@@ -36,6 +37,17 @@ export function onStalled (response: ServerResponse, seconds: number, stalled: (
   // fires on an idle connection, so check that data is waiting.
   response.setTimeout(seconds * 1000, () => {
     if (response.writableLength > 0) stalled()
+  })
+}
+
+/** Completes `onStalled` for a client that sends data, because each read also restarts the timeout of a socket. */
+export function onStalledSender (socket: Socket, seconds: number, stalled: () => void): void {
+  let progress = { sentBytes: -1, at: 0 }
+  socket.on('data', () => {
+    if (socket.writableLength === 0) return
+    const sentBytes = socket.bytesWritten - socket.writableLength
+    if (sentBytes !== progress.sentBytes) progress = { sentBytes, at: performance.now() }
+    else if (performance.now() - progress.at > seconds * 1000) stalled()
   })
 }
 
