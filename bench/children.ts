@@ -20,7 +20,7 @@ export function buildProject (dist: string | undefined): string {
 const graceMs = 60_000
 
 /** A server must report its address within this time. */
-const startMs = 30_000
+const startMs = 120_000
 
 const running = new Set<ChildProcess>()
 let isInterrupted = false

@@ -18,6 +18,8 @@ export class Caller {
     })
     this.#socket = connect({ port, host: '127.0.0.1', noDelay: true })
     this.#socket.on('data', (chunk: Buffer) => reader.push(chunk))
+    // The connection fails if the node ends, which `CountedNode` reports.
+    this.#socket.on('error', () => {})
   }
 
   /** @throws Error when the response has an error status */

@@ -23,27 +23,32 @@ export const countingArgs = [
 /** A running node that was started with the probe. */
 export class CountedNode {
   readonly pid: number
+  /** Resolves with the cause when the node has ended. */
+  readonly ended: Promise<string>
   readonly #probe: Socket
 
   constructor (pid: number, dataDir: string) {
     this.pid = pid
     this.#probe = connect(`${dataDir}.probe`)
+    this.ended = once(this.#probe, 'close').then(() => 'a node has ended', (error: Error) => error.message)
   }
 
   /** Runs a command of `probe.js`, and waits for the work that it causes. */
-  async command (name: 'pause' | 'flush' | 'resume' | 'start' | 'stop'): Promise<unknown> {
+  async command (name: 'stopTimers' | 'flush' | 'start' | 'stop'): Promise<unknown> {
     this.#probe.write(name)
     const [line] = await once(this.#probe, 'data') as [Buffer]
     await this.idle()
     return JSON.parse(line.toString())
   }
 
-  async count (work: () => Promise<void>): Promise<Counts> {
+  /** Returns null if a garbage collection has spoilt the count. */
+  async count (work: () => Promise<void>): Promise<Counts | null> {
     await this.command('start')
     const before = this.#syscalls()
     await work()
     const syscalls = this.#syscalls() - before
-    return { ...await this.command('stop') as Omit<Counts, 'syscalls'>, syscalls }
+    const counts = await this.command('stop') as Omit<Counts, 'syscalls'> | null
+    return counts && { ...counts, syscalls }
   }
 
   /** Waits until all threads sleep. It looks twice, because a thread can wake another one during a look. */
@@ -51,15 +56,17 @@ export class CountedNode {
     while (this.#isBusy() || this.#isBusy()) await sleep(1)
   }
 
-  /** The probe then kills the node. */
-  close (): void {
-    this.#probe.destroy()
-  }
-
   /** See proc(5): a thread in state R can run, and one in state D waits for the disk. */
   #isBusy (): boolean {
     const threads = `/proc/${this.pid}/task`
-    return readdirSync(threads).some((id) => /\) [RD] /.test(readFileSync(`${threads}/${id}/stat`, 'latin1')))
+    return readdirSync(threads).some((id) => {
+      try {
+        return /\) [RD] /.test(readFileSync(`${threads}/${id}/stat`, 'latin1'))
+      } catch {
+        // The thread has just ended.
+        return true
+      }
+    })
   }
 
   /** Returns the number of reads and writes of all threads: for sockets, for files, and to wake the event loop. */

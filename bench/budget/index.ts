@@ -1,12 +1,13 @@
 /* Compares the work of requests with the recorded figures. See "Budget" in CONTRIBUTING.md. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { buildProject, runWithChildren } from '../children.ts'
+import { withDataFolder } from '../suites/setup.ts'
 import { count, type Figures } from './count.ts'
-import { counters, type Counts } from './counted-node.ts'
+import { deviationsOf } from './deviations.ts'
 import { operations } from './operations.ts'
 
-const tolerancePercent = 5
 const file = new URL('recorded.json', import.meta.url)
 const major = process.versions.node.split('.')[0]!
 
@@ -32,11 +33,11 @@ await runWithChildren(async () => {
     return 0
   }
   const dist = buildProject(options.dist)
-  const figures: Figures = {}
-  for (const size of [1, 3] as const) {
+  const parts = await withDataFolder((folder) => Promise.all(([1, 3] as const).map(async (size) => {
     const selected = names.filter((name) => operations[name]!.nodes === size)
-    if (selected.length > 0) Object.assign(figures, await count(dist, size, selected))
-  }
+    return selected.length === 0 ? {} : await count(dist, join(folder, `of-${size}`), size, selected)
+  })))
+  const figures = Object.assign({}, ...parts) as Figures
   console.table(figures)
 
   const recorded = JSON.parse(readFileSync(file, 'utf8')) as Record<string, Figures>
@@ -51,20 +52,13 @@ await runWithChildren(async () => {
     console.log(`Not compared: Node.js ${major} has no recorded figures. Add them with: npm run budget -- --record`)
     return 0
   }
-  const failures = names.map((name) => deviationsOf(name, figures[name]!, budget[name])).filter((lines) => lines.length > 0)
+  const failures = names
+    .map((name) => deviationsOf(name, figures[name]!, budget[name]))
+    .filter((lines) => lines.length > 0)
   if (failures.length > 0) {
     console.log(`Failures:\n${failures.flat().join('\n')}`)
-    console.log('Remove a new cost. To keep a gain or an intended cost, run "npm run budget -- --record" on each recorded version of Node.js.')
+    console.log('Remove a new cost. To keep a gain or an intended cost, run: npm run budget -- --record')
   }
   console.log(`${names.length - failures.length} passed, ${failures.length} failed`)
   return failures.length > 0 ? 1 : 0
 })
-
-function deviationsOf (name: string, counts: Counts, budget: Counts | undefined): string[] {
-  if (budget === undefined) return [`${name}: no recorded figures for Node.js ${major}`]
-  return counters.flatMap((counter) => {
-    const [before, now] = [budget[counter], counts[counter]]
-    if (Math.abs(now - before) <= before * tolerancePercent / 100) return []
-    return `${name}: ${counter} ${now > before ? 'rose' : 'fell'} from ${before} to ${now}, by more than ${tolerancePercent}%`
-  })
-}

@@ -36,7 +36,7 @@ export const operations: Record<string, Operation> = {
   'put-to-100-streams': { nodes: 1, runs: 10, open: (setup) => deliveries(setup, openStream) },
   'put-to-100-websockets': { nodes: 1, runs: 10, open: (setup) => deliveries(setup, openWebSocket) },
   report: { nodes: 1, runs: readers, open: reports },
-  'replicated-put': { nodes: 3, runs: 30, open: async (setup) => ({ run: () => replicatedPut(setup) }) },
+  'replicated-put': { nodes: 3, runs: 20, open: async (setup) => ({ run: () => replicatedPut(setup) }) },
 }
 
 const key = '/tenants/bench/collections/values/keys/frontend'

@@ -4,15 +4,15 @@
  */
 import { Session } from 'node:inspector'
 import { createServer } from 'node:net'
-import { getHeapStatistics, promiseHooks } from 'node:v8'
-import { flush, pause, resume } from './timers.js'
+import { GCProfiler, getHeapStatistics, promiseHooks } from 'node:v8'
+import { flush, stopTimers } from './timers.js'
 
 let promises = 0
 promiseHooks.onInit(() => { promises++ })
 
 // This session has no port, and calls its callbacks synchronously.
 const session = new Session()
-// Followers only pause their timers. They run without `--expose-gc`, and start faster without coverage.
+// Followers only stop their timers. They run without `--expose-gc`, and start faster without coverage.
 if (globalThis.gc !== undefined) {
   session.connect()
   session.post('Profiler.enable')
@@ -32,27 +32,33 @@ function takeBlocks () {
   return blocks
 }
 
+const collections = new GCProfiler()
 let startBytes = 0
 
 const commands = {
-  pause,
+  stopTimers,
   flush,
-  resume,
   start () {
     takeBlocks()
-    // The young generation now has room for all objects until `stop`, so the heap only grows.
+    // The young generation now has room for all objects until `stop`.
     globalThis.gc({ type: 'minor' })
+    collections.start()
     promises = 0
     startBytes = getHeapStatistics().used_heap_size
   },
   stop () {
     const bytes = getHeapStatistics().used_heap_size - startBytes
+    // The growth of the heap equals the allocated bytes only without a collection.
+    if (collections.stop().statistics.length > 0) return null
     return { bytes, promises, blocks: takeBlocks() }
   },
 }
 
+// A node without timers cannot shut down.
+const kill = () => process.kill(process.pid, 'SIGKILL')
+process.on('SIGTERM', kill)
+
 createServer((socket) => {
   socket.on('data', (name) => socket.write(`${JSON.stringify(commands[name]() ?? null)}\n`))
-  // A node with paused timers cannot shut down.
-  socket.on('close', () => process.kill(process.pid, 'SIGKILL'))
+  socket.on('close', kill)
 }).listen(`${process.env.CHANGEWELL_DATA_DIR}.probe`).unref()

@@ -1,4 +1,4 @@
-/* Replaces the timers of the process with timers that can pause, so that periodic work stays out of a count. */
+/* Replaces the timers of the process with timers that can stop, so that periodic work stays out of a count. */
 import { syncBuiltinESMExports } from 'node:module'
 import promiseTimers from 'node:timers/promises'
 
@@ -8,54 +8,50 @@ const neverMs = 2 ** 30
 
 const real = { setInterval, setTimeout, clearTimeout, sleep: promiseTimers.setTimeout }
 
-let isPaused = false
-/** Callbacks by timer. The first ones wait for `flush`, the others for `resume`. */
+let isStopped = false
+const intervals = []
+/** The callback of each timeout that waits for `flush`. */
 const gathering = new Map()
-const overdue = new Map()
 
-export function pause () {
-  isPaused = true
+export function stopTimers () {
+  isStopped = true
+  // Even an interval that does nothing allocates memory.
+  for (const interval of intervals) clearInterval(interval)
 }
 
-/** Ends the short timeouts that were set during the pause. */
+/** Ends the short timeouts that were set after the stop. */
 export function flush () {
-  runAll(gathering)
-}
-
-export function resume () {
-  isPaused = false
-  runAll(gathering)
-  runAll(overdue)
-}
-
-function runAll (callbacks) {
-  for (const [timer, callback] of [...callbacks]) {
+  for (const [timer, callback] of [...gathering]) {
     // An earlier callback can have cleared this timer.
-    if (callbacks.delete(timer)) callback()
+    if (!gathering.has(timer)) continue
+    clearTimeout(timer)
+    callback()
   }
 }
 
-globalThis.setInterval = (callback, ms, ...args) => real.setInterval(() => {
-  if (!isPaused) callback(...args)
-}, ms)
+globalThis.setInterval = (callback, ms, ...args) => {
+  const interval = real.setInterval(callback, isStopped ? neverMs : ms, ...args)
+  intervals.push(interval)
+  return interval
+}
 
 globalThis.setTimeout = (callback, ms, ...args) => {
   const run = () => callback(...args)
-  const gathers = isPaused && ms <= gatherMsMax
-  const timer = real.setTimeout(() => isPaused ? overdue.set(timer, run) : run(), gathers ? neverMs : ms)
+  const gathers = ms <= gatherMsMax
+  // A batch that has started before the stop must still end.
+  if (!isStopped) return real.setTimeout(() => { if (gathers || !isStopped) run() }, ms)
+  const timer = real.setTimeout(run, neverMs)
   if (gathers) gathering.set(timer, run)
   return timer
 }
 
 globalThis.clearTimeout = (timer) => {
   gathering.delete(timer)
-  overdue.delete(timer)
   real.clearTimeout(timer)
 }
 
 promiseTimers.setTimeout = async (...args) => {
   const value = await real.sleep(...args)
-  if (isPaused) await new Promise((resolve) => { overdue.set(resolve, resolve) })
-  return value
+  return isStopped ? new Promise(() => {}) : value
 }
 syncBuiltinESMExports()

@@ -31,8 +31,8 @@ function runWith (t: Test, { failing = 'nothing', cost = recordedCost, minutes =
 }
 
 test('fails if one step fails', async (t) => {
-  matches(t, runWith(t, {}), { status: 0, stdout: /\n7 passed, 0 failed\n$/ })
-  const steps = { install: 'install', lint: 'silent lint', build: 'build', workflows: 'actionlint', scripts: 'shellcheck', quick: 'npm test', slow: 'slow' }
+  matches(t, runWith(t, {}), { status: 0, stdout: /\n8 passed, 0 failed\n$/ })
+  const steps = { install: 'install', lint: 'silent lint', build: 'build', budget: 'budget', workflows: 'actionlint', scripts: 'shellcheck', quick: 'npm test', slow: 'slow' }
   for (const [name, failing] of Object.entries(steps)) {
     matches(t, runWith(t, { failing }), { status: 1, stdout: new RegExp(`\nStep ${name} failed[^]* passed, 1 failed\n$`) }, name)
   }
