@@ -20,7 +20,6 @@ const trials = 3
 
 /** Measures what idle replicas cost a node, how fast they confirm a write, and how fast a killed one is noticed. */
 export function consumers (options: SuiteOptions): Promise<void> {
-  // Each replica has two connections, and a node accepts 20,000 by default.
   const count = options.quick ? 1000 : 9900
   return withDataFolder(async (folder) => {
     const startReplicas = buildFleet(folder)
@@ -53,7 +52,7 @@ export function consumers (options: SuiteOptions): Promise<void> {
     await publish('consumers', [
       '# Consumers', '',
       `Measured with \`npm run bench -- consumers\`, which needs Go. ${(count - 1).toLocaleString('en')} replicas of the Go library and one \`sync\` read one node ` +
-        'with inheritance and without TLS, and share the cores with it. Each has one connection for its stream and one for its reports.', '',
+        'with inheritance and without TLS, and share the cores with it.', '',
       '| load | CPU of the node, % of a core |', '| :-- | --: |',
       `| none | ${shown(empty)} |`,
       `| idle replicas: reports and heartbeats | ${shown(idle)} |`, '',

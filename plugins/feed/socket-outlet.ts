@@ -26,6 +26,8 @@ export class SocketOutlet implements Outlet {
   /** The work for the frames that have arrived. Only the first task is in `turns`, so that readers alternate. */
   readonly #tasks: Array<() => void> = []
   #unsentAnswers = 0
+  /** The library still passes on the frames that it has read before the end. One of them can be a goodbye. */
+  #framesAfterEnd = 0
 
   /** @param response the response to the request for the upgrade. It stays open, but sends nothing. */
   constructor (response: ServerResponse, socket: WebSocket, handle: MessageHandler) {
@@ -63,6 +65,7 @@ export class SocketOutlet implements Outlet {
   }
 
   #receive (task: () => void): void {
+    if (this.#socket.readyState !== this.#socket.OPEN && ++this.#framesAfterEnd > backlogMax) return
     if (this.#tasks.length < backlogMax && this.#unsentAnswers < backlogMax) this.#inTurn(task)
     else this.#socket.terminate()
   }

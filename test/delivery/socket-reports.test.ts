@@ -107,3 +107,14 @@ test('closes a reader that causes answers without reading them', async (t) => {
   await waitFor(() => node.app.feed.streams === 0, 'the end of the stream')
   t.equal(node.app.feed.ended.stalled, 0)
 })
+
+test('drops most reports of a reader that has disconnected', async (t) => {
+  const node = await startNodeWithCollection(t)
+  const reader = await SocketReader.open(t, `${node.url}/changes?tenant=acme&since=2`)
+  await reader.report(report)
+  const recorded = t.capture(node.app.consumers.recorder, 'report', node.app.consumers.recorder.report).calls
+  for (let count = 1; count < 300; count++) reader.socket.send('{"name":"a","revision":2}')
+  reader.socket.send('{"name":"a","revision":2}', () => reader.socket.terminate())
+  await waitFor(() => node.app.feed.streams === 0, 'the end of the stream')
+  assertAtMost(t, recorded.length, 100, 'reports')
+})

@@ -49,6 +49,8 @@ test('names only existing error codes', async (t) => {
     'NODE_EXTRA_CA_CERTS', 'NO_COLOR', 'NODE_OPTIONS', 'LD_PRELOAD', 'PYTHONPATH', 'XDG_CACHE_HOME',
     // Names the folder of etcd's transcripts for the tests.
     'RAFT_CONFORMANCE',
+    // Selects the transport in the contract of the libraries.
+    'CONTRACT_UPGRADES',
     // Variables of node-tap.
     'TAP_BAIL', 'TAP_GREP',
     // The token of GitHub's command line.
