@@ -9,6 +9,7 @@ import (
 
 const (
 	reportGap         = 250 * time.Millisecond
+	shortestInterval  = 5 * time.Second
 	unsupportedPause  = 10 * time.Minute // a node without the route may be upgraded later
 	stopReportTimeout = 500 * time.Millisecond
 	failReportTimeout = 3 * time.Second // a writer may be waiting for this report
@@ -93,6 +94,8 @@ func (r *reporter) useSocket(current *stream) {
 	var next *outlet
 	if current != nil && current.socket != nil {
 		next = &outlet{current, make(signal)}
+		// A slow validator can keep the follower from reading the first answer.
+		r.intervalNanos.Store(int64(shortestInterval))
 	}
 	if earlier := r.outlet.Swap(next); earlier != nil {
 		close(earlier.ended)

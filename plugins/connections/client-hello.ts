@@ -33,7 +33,7 @@ export class ClientHello {
     })
   }
 
-  /** False for a client that would not use a session ticket. A replica keeps its connection longer than a ticket lasts. */
+  /** False for a client that would not use a session ticket. A replica stays connected until its ticket is too old. */
   get wantsTickets (): boolean {
     if (this.#mark !== undefined) return false
     return extensionsOf(this.#received)?.some((type) => resumptionExtensions.includes(type)) ?? true

@@ -19,7 +19,8 @@ test('records reports, and answers only with news', async (t) => {
   t.equal(await reader.report({ ...report, revision: 3 }), undefined)
   matches(t, await listed(), [{ revision: 3, state: 'current' }])
   t.strictSame(await reader.report({ ...report, intervalSeconds: 60 }), { reportSeconds: 60 })
-  t.strictSame(await reader.report({ ...report, intervalSeconds: 60, stopped: true }), { reportSeconds: 60, stopped: true })
+  const goodbye = { ...report, intervalSeconds: 60, stopped: true }
+  t.strictSame(await reader.report(goodbye), { reportSeconds: 60, stopped: true })
   t.strictSame(await listed(), [])
 })
 

@@ -33,7 +33,8 @@ test('visits no stream of a sibling or another tenant, but its heartbeat has the
 
 test('sends each stream the changes of its pages, in a random mix of tenants', async (t) => {
   const random = new Random(seed)
-  const node = await startNode(t, { feedTailBytesMax: 64 * 1024, streamBufferBytesMax: 4096, streamHeartbeatSeconds: 1 })
+  const limits = { feedTailBytesMax: 64 * 1024, streamBufferBytesMax: 4096 }
+  const node = await startNode(t, { ...limits, streamHeartbeatSeconds: 1 })
   await createTenants(node)
   const since = node.app.database.revision
   const queries = tenants.flatMap((tenant) => ['', '&descendants=true', '&inherit=true'].map((more) => `tenant=${tenant}${more}`))

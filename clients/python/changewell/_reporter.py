@@ -10,6 +10,7 @@ from ._stream import SocketStream, Stream
 
 _GAP_SECONDS = 0.25
 _RETRY_SECONDS_MAX = 30
+_SHORTEST_INTERVAL_SECONDS = 5
 _UNSUPPORTED_SECONDS = 600  # A node without the route may be upgraded later.
 
 
@@ -59,6 +60,8 @@ class Reporter:
     def use(self, stream: Stream, tenant_id: str) -> None:
         """Send later reports on a stream while it is an open WebSocket, and otherwise as requests."""
         if isinstance(stream, SocketStream):
+            # A slow validator can keep the follower from reading the first answer.
+            self._interval_seconds = _SHORTEST_INTERVAL_SECONDS
             stream.on_answer = self._reschedule
             self._outlet = stream, tenant_id
         else:

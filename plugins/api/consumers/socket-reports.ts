@@ -39,7 +39,8 @@ export function socketReports (request: FastifyRequest, tenantId: number | undef
       const problem = toProblem(error, request)
       if (problem.code === 'INTERNAL') request.log.error({ err: error }, 'report failed')
       const reportSeconds = Math.min(2 ** refusals++, intervalSeconds, retrySecondsMax)
-      return lineOf({ reportSeconds, stopped, problem: JSON.parse(request.server.renderProblem(problem).body) as object })
+      const { body } = request.server.renderProblem(problem)
+      return lineOf({ reportSeconds, stopped, problem: JSON.parse(body) as object })
     }
   }
 }
