@@ -71,6 +71,7 @@ export async function crowd (setup: RushSetup, count: number, etcd: EtcdCells, i
     fleet.kill('SIGCONT')
     return allConnected()
   }, etcd.return)
+  const webSockets = await metric(observer, 'feed_websockets')
   await measure('all are killed', () => {
     fleet.kill('SIGKILL')
     return until(0, streams, 500)
@@ -87,6 +88,7 @@ export async function crowd (setup: RushSetup, count: number, etcd: EtcdCells, i
     '| event | seconds, and CPU seconds of the leader | the same in etcd | MiB of the leader | elections | failed handshakes | ' +
       'put on an open connection, ms | put on a new connection, ms | put on a new connection to a follower, ms |',
     '| :-- | --: | --: | --: | --: | --: | --: | --: | --: |', ...rows, '',
+    `After the return, ${webSockets.toLocaleString('en')} replicas had a WebSocket.`, '',
   ]
 }
 
