@@ -1,3 +1,4 @@
+import { rejects } from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { sendRequest, type BenchServer } from '../servers/bench-server.ts'
 import { startChangewell, startChangewellCluster } from '../servers/changewell.ts'
@@ -12,8 +13,8 @@ export type Figures = Record<string, Counts>
 const windows = 5
 const timeoutSeconds = 120
 
-/** A busy computer must not cause the log of a slow write. */
-const env = { CHANGEWELL_SLOW_WRITE_MS: '3600000' }
+/** A busy computer must not cause the log of a slow write, or outlast the trust in the tokens. */
+const env = { CHANGEWELL_SLOW_WRITE_MS: '3600000', CHANGEWELL_AUTH_STALE_SECONDS: '3600' }
 
 /**
  * Starts one node or three nodes of a build, and counts the work of these operations.
@@ -30,6 +31,7 @@ export async function count (dist: string, folder: string, size: 1 | 3, names: s
   if (size === 3) await keepLeader(server)
   const admin = JSON.parse(await sendRequest(server, 'POST', '/auth/enable', {})) as { secret: string }
   const token = await createToken(new Caller(port, admin.secret))
+  await renewTrust(new Caller(port, 'cw_unknown'))
   for (const node of nodes) await node.command('stopTimers')
   const figures: Figures = {}
   for (const name of names) {
@@ -54,6 +56,15 @@ async function createToken (admin: Caller): Promise<string> {
   const { secret } = await admin.send<{ secret: string }>('POST', '/tokens', rights)
   admin.close()
   return secret
+}
+
+/**
+ * A node confirms its copy of the tokens once a second, and after an unknown token. Before the first confirmation, each
+ * request has more work.
+ */
+async function renewTrust (unknown: Caller): Promise<void> {
+  await rejects(unknown.send('GET', '/tenants'), /status 401/)
+  unknown.close()
 }
 
 function timeout (): Promise<string> {

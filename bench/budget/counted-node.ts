@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-export const counters = ['bytes', 'promises', 'syscalls', 'blocks'] as const
+export const counters = ['bytes', 'promises', 'syscalls', 'calls'] as const
 
 export type Counts = Record<typeof counters[number], number>
 

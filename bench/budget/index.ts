@@ -24,9 +24,14 @@ const { values: options, positionals } = parseArgs({
 
 await runWithChildren(async () => {
   const names = positionals.length > 0 ? positionals : Object.keys(operations)
-  if (options.help === true || !names.every((name) => Object.hasOwn(operations, name))) {
+  if (options.help === true) {
     console.log(usage)
-    return options.help === true ? 0 : 2
+    return 0
+  }
+  const unknown = names.find((name) => !Object.hasOwn(operations, name))
+  if (unknown !== undefined) {
+    console.log(`Unknown operation: ${unknown}\n\n${usage}`)
+    return 2
   }
   if (!existsSync('/proc/self/io')) {
     console.log('Skipped: the budget needs /proc/PID/io of Linux.')
@@ -38,6 +43,7 @@ await runWithChildren(async () => {
     return selected.length === 0 ? {} : await count(dist, join(folder, `of-${size}`), size, selected)
   })))
   const figures = Object.assign({}, ...parts) as Figures
+  console.log('The work for one operation:')
   console.table(figures)
 
   const recorded = JSON.parse(readFileSync(file, 'utf8')) as Record<string, Figures>

@@ -16,20 +16,20 @@ const session = new Session()
 if (globalThis.gc !== undefined) {
   session.connect()
   session.post('Profiler.enable')
-  session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true })
+  session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false })
 }
 
-/** Returns how many functions, branches and loop bodies have run since the last call, without those of Node.js. */
-function takeBlocks () {
-  let blocks = 0
+/** Returns how many functions have run since the last call, without those of Node.js. */
+function takeCalls () {
+  let calls = 0
   session.post('Profiler.takePreciseCoverage', (error, coverage) => {
     if (error) throw error
     for (const { url, functions } of coverage.result) {
       if (url.startsWith('node:') || url.includes('/bench/budget/')) continue
-      for (const { count } of functions.flatMap(({ ranges }) => ranges)) blocks += count
+      for (const { ranges } of functions) calls += ranges[0].count
     }
   })
-  return blocks
+  return calls
 }
 
 const collections = new GCProfiler()
@@ -39,7 +39,7 @@ const commands = {
   stopTimers,
   flush,
   start () {
-    takeBlocks()
+    takeCalls()
     // The young generation now has room for all objects until `stop`.
     globalThis.gc({ type: 'minor' })
     collections.start()
@@ -50,7 +50,7 @@ const commands = {
     const bytes = getHeapStatistics().used_heap_size - startBytes
     // The growth of the heap equals the allocated bytes only without a collection.
     if (collections.stop().statistics.length > 0) return null
-    return { bytes, promises, blocks: takeBlocks() }
+    return { bytes, promises, calls: takeCalls() }
   },
 }
 

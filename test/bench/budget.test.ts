@@ -17,11 +17,11 @@ const costs: Record<keyof Counts, string> = {
   bytes: 'garbage = new Array(amount >> 3)',
   promises: 'for (let n = 0; n < amount; n++) Promise.resolve()',
   syscalls: "for (let n = 0; n < amount; n++) writeSync(nothing, 'x')",
-  blocks: 'for (let n = 0; n < amount; n++) garbage = n',
+  calls: 'for (let n = 0; n < amount; n++) idle()',
 }
 
 /** A method of the node that each operation calls, and the number of calls. */
-const sites: Record<string, [file: string, type: string, method: string, calls: number]> = {
+const sites: Record<string, [file: string, type: string, method: string, times: number]> = {
   get: ['plugins/metrics/request-meter.js', 'RouteMeter', 'add', 1],
   put: ['plugins/raft/runtime/write-queue.js', 'WriteQueue', 'add', 1],
   'put-to-100-streams': ['plugins/feed/outlet.js', 'ResponseOutlet', 'write', 100],
@@ -32,7 +32,7 @@ const sites: Record<string, [file: string, type: string, method: string, calls: 
 
 /** Returns a build in which the operation costs a tenth more. */
 function plant (t: Test, operation: string, counter: keyof Counts): string {
-  const [file, type, method, calls] = sites[operation]!
+  const [file, type, method, times] = sites[operation]!
   const dist = tempDir(t)
   mkdirSync(join(dist, 'app'))
   writeFileSync(join(dist, 'package.json'), '{"type":"module"}')
@@ -41,10 +41,11 @@ function plant (t: Test, operation: string, counter: keyof Counts): string {
     import { ${type} } from '${project}dist/${file}'
     const nothing = openSync('/dev/null', 'w')
     const original = ${type}.prototype.${method}
+    const idle = () => {}
     let garbage
     let thousandths = 0
     ${type}.prototype.${method} = function (a, b, c) {
-      thousandths += ${Math.round(recorded![operation]![counter] / 10 / calls * 1000)}
+      thousandths += ${Math.round(recorded![operation]![counter] / 10 / times * 1000)}
       const amount = (thousandths - thousandths % 1000) / 1000
       thousandths %= 1000
       ${costs[counter]}
@@ -55,8 +56,8 @@ function plant (t: Test, operation: string, counter: keyof Counts): string {
 }
 
 const cases = [
-  ['get', 'bytes'], ['get', 'syscalls'], ['put', 'blocks'], ['replicated-put', 'promises'],
-  ['put-to-100-streams', 'syscalls'], ['put-to-100-websockets', 'bytes'], ['report', 'blocks'],
+  ['get', 'bytes'], ['get', 'syscalls'], ['put', 'calls'], ['replicated-put', 'promises'],
+  ['put-to-100-streams', 'syscalls'], ['put-to-100-websockets', 'bytes'], ['report', 'calls'],
 ] as const
 
 test('fails if an operation costs a tenth more', { skip }, async (t) => {
@@ -72,8 +73,8 @@ test('fails if an operation costs a tenth more', { skip }, async (t) => {
 })
 
 test('accepts small differences, and reports gains and new operations', async (t) => {
-  const counts = { bytes: 1000, promises: 0, syscalls: 2, blocks: 100 }
-  t.strictSame(deviationsOf('get', { ...counts, bytes: 1040, blocks: 96 }, counts), [])
+  const counts = { bytes: 1000, promises: 0, syscalls: 2, calls: 100 }
+  t.strictSame(deviationsOf('get', { ...counts, bytes: 1040, calls: 96 }, counts), [])
   t.strictSame(deviationsOf('get', { ...counts, bytes: 900, promises: 0.1 }, counts), [
     'get: bytes fell from 1000 to 900', 'get: promises rose from 0 to 0.1',
   ])
