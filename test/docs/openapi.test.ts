@@ -274,7 +274,7 @@ const ofHttp = new Set([
 ])
 
 /** Only streams have these headers. */
-const ofStreams = ['changewell-heartbeat-seconds', 'preference-applied', 'x-accel-buffering']
+const ofStreams = ['changewell-heartbeat-seconds', 'preference-applied', 'changewell-websocket', 'x-accel-buffering']
 
 test('documents the headers of real responses', async (t) => {
   const client = await startNodeWithCollection(t, { snapshotsMax: 1 })
