@@ -7,18 +7,18 @@ import type { ProposalSummary, RolloutProgram } from './responses.ts'
 export type RolloutInstance = RolloutProgram['instances'][number]
 
 /** The state and the readiness of an instance in one word. Problems come first. */
-export const instanceMarks = [
+export const instanceStatuses = [
   'rejected', 'ended', 'unready', 'blocked', 'starting', 'picked', 'trying', 'waiting', 'untried',
 ] as const
 
-export type InstanceMark = typeof instanceMarks[number]
+export type InstanceStatus = typeof instanceStatuses[number]
 
 export type InstanceCounts = RolloutProgram['counts']
 
-export type MarkCounts = Record<InstanceMark, number>
+export type StatusCounts = Record<InstanceStatus, number>
 
 /** The readiness counts only with the new values, so that no other problem looks like one of the rollout. */
-export function markOf ({ state, readiness }: RolloutInstance): InstanceMark {
+export function statusOf ({ state, readiness }: RolloutInstance): InstanceStatus {
   const hasValues = state === 'picked' || state === 'trying'
   if (!hasValues || readiness === undefined || readiness.state === 'ready') return state
   return readiness.blocked ? 'blocked' : readiness.state
@@ -44,20 +44,20 @@ export function workloadText ({ readiness }: RolloutInstance): string {
   return readiness === undefined || readiness.state === 'ready' ? plan : `${plan}, and ${readinessText(readiness)}`
 }
 
-export function markCountsOf (programs: readonly RolloutProgram[]): MarkCounts {
+export function statusCountsOf (programs: readonly RolloutProgram[]): StatusCounts {
   const counts = { ...countsOf(programs), unready: 0, blocked: 0, starting: 0 }
   for (const instance of programs.flatMap(countedInstancesOf)) {
     counts[instance.state]--
-    counts[markOf(instance)]++
+    counts[statusOf(instance)]++
   }
   return counts
 }
 
-/** Returns what the mark of an instance does not say. The text comes from a reader, so escape it. */
+/** Returns what the status of an instance does not say. The text comes from a reader, so escape it. */
 export function instanceNoteOf (instance: RolloutInstance): string | undefined {
   const { readiness, job } = instance
   if (readiness === undefined || readiness.state === 'ready') return job ? 'is a job' : undefined
-  return markOf(instance) === instance.state ? readinessText(readiness) : readiness.reason
+  return statusOf(instance) === instance.state ? readinessText(readiness) : readiness.reason
 }
 
 export function programText ({ name, tenant }: Pick<RolloutProgram, 'name' | 'tenant'>): string {
@@ -86,8 +86,8 @@ export function instanceCountOf (counts: InstanceCounts): number {
 }
 
 /** Returns a text such as `2 trying, 38 waiting`. */
-export function countsText (counts: Partial<MarkCounts>): string {
-  return instanceMarks.filter((mark) => counts[mark]).map((mark) => `${numberText(counts[mark]!)} ${mark}`).join(', ')
+export function countsText (counts: Partial<StatusCounts>): string {
+  return instanceStatuses.filter((status) => counts[status]).map((status) => `${numberText(counts[status]!)} ${status}`).join(', ')
 }
 
 /** Returns a text such as `46 instances of 3 programs` or `2 workloads and 1 extra instance`. */
@@ -108,6 +108,6 @@ export function failuresFirst (programs: readonly RolloutProgram[]): RolloutProg
 }
 
 function hasFailure (program: RolloutProgram): boolean {
-  const { rejected, ended, unready, blocked } = markCountsOf([program])
+  const { rejected, ended, unready, blocked } = statusCountsOf([program])
   return rejected + ended + unready + blocked > 0
 }

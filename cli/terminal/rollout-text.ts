@@ -3,7 +3,7 @@ import type { RolloutDetails, RolloutProgram } from '../../presentation/response
 import { escapeLine } from '../../lib/escape-controls.ts'
 import { consumerName, readinessText } from '../../model/consumer.ts'
 import {
-  countsText, failuresFirst, markCountsOf, markOf, programText, workloadsOf, workloadText, type RolloutInstance,
+  countsText, failuresFirst, statusCountsOf, statusOf, programText, workloadsOf, workloadText, type RolloutInstance,
 } from '../../presentation/rollout-progress.ts'
 import { kindOf } from '../../presentation/workloads.ts'
 import { table } from './table.ts'
@@ -29,10 +29,10 @@ export function programsTable (programs: RolloutProgram[]): string {
   const shown = failuresFirst(programs)
   const rest = programs.length > programsMax ? shown.splice(programsMax - 1) : []
   const rows = shown.flatMap((each) => [
-    [programText(each), countsText(markCountsOf([each])) || 'no canary', pickedText(each)],
+    [programText(each), countsText(statusCountsOf([each])) || 'no canary', pickedText(each)],
     ...workloadsOf(each).slice(0, instancesMax).map((one) => [`  ${one.instance}`, kindOf(one)!, workloadText(one)]),
   ])
-  if (rest.length > 0) rows.push([`${rest.length} more programs`, countsText(markCountsOf(rest)), 'to see all, add --json'])
+  if (rest.length > 0) rows.push([`${rest.length} more programs`, countsText(statusCountsOf(rest)), 'to see all, add --json'])
   const problems = shown.flatMap((each) => probeProblemOf(each)?.line ?? [])
   return table([['PROGRAM', 'INSTANCES', 'PICKED'], ...rows]) + problems.map((line) => `${line}\n`).join('')
 }
@@ -43,9 +43,9 @@ export function programsTable (programs: RolloutProgram[]): string {
  */
 export function probeProblemOf (program: RolloutProgram): { line: string, kind: string } | undefined {
   const { tenant, name, instances } = program
-  const first = instances.find((each) => markOf(each) === 'unready') ??
-    instances.find((each) => markOf(each) === 'blocked') ??
-    instances.find((each) => markOf(each) === 'starting' && each.readiness!.reason !== undefined)
+  const first = instances.find((each) => statusOf(each) === 'unready') ??
+    instances.find((each) => statusOf(each) === 'blocked') ??
+    instances.find((each) => statusOf(each) === 'starting' && each.readiness!.reason !== undefined)
   if (first === undefined) return undefined
   const problem = readinessText(first.readiness!)
   return {
@@ -56,16 +56,16 @@ export function probeProblemOf (program: RolloutProgram): { line: string, kind: 
 
 /** Returns a text such as `web-2 (rejected), web-1 and 3 more`. */
 function pickedText ({ instances, counts }: RolloutProgram): string {
-  const marks = ['rejected', 'ended', 'unready', 'blocked', 'starting', 'picked', 'trying'] as const
-  const names = marks.flatMap((mark) => instances.filter((each) => markOf(each) === mark))
+  const statuses = ['rejected', 'ended', 'unready', 'blocked', 'starting', 'picked', 'trying'] as const
+  const names = statuses.flatMap((status) => instances.filter((each) => statusOf(each) === status))
     .slice(0, instancesMax).map(pickedName)
   const omitted = counts.rejected + counts.ended + counts.picked + counts.trying - names.length
   return names.join(', ') + (omitted > 0 && names.length > 0 ? ` and ${omitted} more` : '')
 }
 
 function pickedName (picked: RolloutInstance): string {
-  const mark = markOf(picked)
-  const notes = [kindOf(picked), mark === 'trying' ? undefined : mark].filter((note) => note !== undefined)
+  const status = statusOf(picked)
+  const notes = [kindOf(picked), status === 'trying' ? undefined : status].filter((note) => note !== undefined)
   return notes.length === 0 ? picked.instance : `${picked.instance} (${notes.join(', ')})`
 }
 

@@ -2,7 +2,7 @@ import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ProposalSummary, RolloutDetails } from '../../presentation/responses.ts'
 import {
-  countsText, isInWaves, markCountsOf, returningText,
+  countsText, isInWaves, statusCountsOf, returningText,
 } from '../../presentation/rollout-progress.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
@@ -191,8 +191,8 @@ class Progress {
 
   #showRunning (rollout: RolloutDetails): void {
     const { stages, programs = [] } = rollout
-    const marks = countsText(markCountsOf(programs))
-    const instances = marks === '' ? '' : `, instances: ${marks}`
+    const statuses = countsText(statusCountsOf(programs))
+    const instances = statuses === '' ? '' : `, instances: ${statuses}`
     if (isInWaves(rollout)) {
       return this.#showStatus(`waves${instances}`, `the rest follows in waves${instances}`)
     }

@@ -3,15 +3,15 @@ import { countText, numberText } from '../../../lib/amounts.ts'
 import { readinessText } from '../../../model/consumer.ts'
 import type { RolloutProgram } from '../../../presentation/responses.ts'
 import {
-  countedInstancesOf, countsOf, countsText, failuresFirst, fleetText, instanceCountOf, instanceMarks, instanceNoteOf,
-  isWaitingWorkload, markCountsOf, markOf, programText, workloadsOf, workloadText,
-  type InstanceMark, type RolloutInstance,
+  countedInstancesOf, countsOf, countsText, failuresFirst, fleetText, instanceCountOf, instanceStatuses, instanceNoteOf,
+  isWaitingWorkload, statusCountsOf, statusOf, programText, workloadsOf, workloadText,
+  type InstanceStatus, type RolloutInstance,
 } from '../../../presentation/rollout-progress.ts'
 import { Kind } from '../../parts/consumers.tsx'
 import { Dialog } from '../../parts/dialog.tsx'
 import { Table } from '../../parts/table.tsx'
 
-const meanings: Record<InstanceMark, string> = {
+const meanings: Record<InstanceStatus, string> = {
   rejected: 'refuses the new values',
   ended: 'has ended with the new values',
   unready: 'fails its probe with the new values',
@@ -25,7 +25,7 @@ const meanings: Record<InstanceMark, string> = {
 
 const firstPrograms = 36
 
-/** A larger program has a bar instead of a mark for each instance. */
+/** A larger program has a bar instead of a status for each instance. */
 const marksMax = 80
 
 /** The dialog of a program has the other workloads and spares. */
@@ -36,14 +36,14 @@ export function Programs ({ programs }: { programs: RolloutProgram[] }) {
   const [isWhole, setWhole] = useState(false)
   const [chosenId, setChosenId] = useState<string>()
   const chosen = programs.find((program) => idOf(program) === chosenId)
-  const counts = markCountsOf(programs)
+  const counts = statusCountsOf(programs)
   const shown = failuresFirst(programs).slice(0, isWhole ? undefined : firstPrograms)
   return (
     <section aria-label='Instances'>
       <h2>{fleetText(programs)}</h2>
       <p class='instance-legend'>
-        {instanceMarks.filter((mark) => counts[mark] > 0).map((mark) => (
-          <span key={mark}><i class={`instance is-${mark}`} /> <b>{numberText(counts[mark])} {mark}</b>: {meanings[mark]}</span>
+        {instanceStatuses.filter((status) => counts[status] > 0).map((status) => (
+          <span key={status}><i class={`instance is-${status}`} /> <b>{numberText(counts[status])} {status}</b>: {meanings[status]}</span>
         ))}
       </p>
       <ul class='programs'>
@@ -67,9 +67,9 @@ function Program ({ program, onChoose }: { program: RolloutProgram, onChoose: ()
   const { name, tenant } = program
   const instances = countedInstancesOf(program)
   const named = [...instances.filter(({ spare }) => spare), ...workloadsOf(program)].slice(0, namedMax)
-  const counts = markCountsOf([program])
+  const counts = statusCountsOf([program])
   const total = instanceCountOf(countsOf([program]))
-  const unready = instances.find((each) => markOf(each) === 'unready' && !named.includes(each))
+  const unready = instances.find((each) => statusOf(each) === 'unready' && !named.includes(each))
   const hasMarks = total <= marksMax && instances.length === total
   const hasUnnamed = total > named.filter(({ spare }) => spare).length
   return (
@@ -80,8 +80,8 @@ function Program ({ program, onChoose }: { program: RolloutProgram, onChoose: ()
         {hasUnnamed && (
           <span class={hasMarks ? 'instances' : 'instances instance-bar'} role='img' aria-label={countsText(counts)}>
             {hasMarks
-              ? instances.map((each, at) => <i key={at} class={`instance is-${markOf(each)}`} title={`${each.instance}: ${markOf(each)}`} />)
-              : instanceMarks.map((mark) => counts[mark] > 0 && <i key={mark} class={`instance is-${mark}`} style={{ flexGrow: counts[mark] }} />)}
+              ? instances.map((each, at) => <i key={at} class={`instance is-${statusOf(each)}`} title={`${each.instance}: ${statusOf(each)}`} />)
+              : instanceStatuses.map((status) => counts[status] > 0 && <i key={status} class={`instance is-${status}`} style={{ flexGrow: counts[status] }} />)}
           </span>
         )}
         {unready !== undefined && <span class='reason'>{unready.instance} {readinessText(unready.readiness!)}</span>}
@@ -94,7 +94,7 @@ function Program ({ program, onChoose }: { program: RolloutProgram, onChoose: ()
 function Instances ({ program, onClose }: { program: RolloutProgram, onClose: () => void }) {
   const { counts, instances } = program
   const omitted = instanceCountOf(counts) - instances.length
-  const sorted = instanceMarks.flatMap((mark) => instances.filter((each) => markOf(each) === mark))
+  const sorted = instanceStatuses.flatMap((status) => instances.filter((each) => statusOf(each) === status))
   return (
     <Dialog label={programText(program)} onClose={onClose}>
       <h2>{programText(program)}</h2>
@@ -102,7 +102,7 @@ function Instances ({ program, onClose }: { program: RolloutProgram, onClose: ()
         label='Instances of the program' headings={['Instance', 'State']}
         rows={sorted.map((each) => [<Name key='name' instance={each} />, <State key='state' instance={each} />])}
       />
-      {omitted > 0 && <p class='muted'>and {numberText(omitted)} more. In total: {countsText(markCountsOf([program]))}.</p>}
+      {omitted > 0 && <p class='muted'>and {numberText(omitted)} more. In total: {countsText(statusCountsOf([program]))}.</p>}
     </Dialog>
   )
 }
@@ -115,11 +115,11 @@ function Name ({ instance }: { instance: RolloutInstance }) {
 function State ({ instance }: { instance: RolloutInstance }) {
   const reasonClass = instance.readiness?.state === 'unready' ? 'reason' : 'reason muted'
   if (isWaitingWorkload(instance)) return <span class={reasonClass}>{workloadText(instance)}</span>
-  const mark = markOf(instance)
+  const status = statusOf(instance)
   const note = instanceNoteOf(instance)
   return (
     <span>
-      <i class={`instance is-${mark}`} /> {mark}
+      <i class={`instance is-${status}`} /> {status}
       {note && <span class={reasonClass}>{note}</span>}
     </span>
   )
