@@ -67,6 +67,12 @@ const shortTimeout = [
   'changewell protect acme/production --stages 5%:10m',
 ]
 
+const sharedTimeout = [
+  'changewell tenants create acme && changewell tenants create acme/production',
+  'changewell collections create acme/env && changewell collections share acme/env',
+  'changewell put acme/env TIMEOUT_MS 250',
+]
+
 const packageAndGit = [
   `mkdir -p lib/node_modules && ln -s '${project}' lib/node_modules/changewell`,
   'export npm_config_prefix=$PWD npm_config_update_notifier=false npm_config_progress=false',
@@ -109,6 +115,8 @@ const pages: Page[] = [
   {
     path: 'docs/concepts/rollouts.md', tokens: [], needs: ['prometheus'], saved: ['app.mjs', 'prometheus.yml'], ports: [8081, 8082, 9090],
   },
+  { path: 'docs/concepts/protection.md', tokens: [], setup: sharedTimeout },
+  { path: 'docs/concepts/rings.md', tokens: [], setup: sharedTimeout },
   { path: 'docs/start/getting-started.md', tokens: [] },
   { path: 'docs/start/git.md', tokens: [] },
   { path: 'docs/start/incident.md', tokens: [], setup: shortTimeout },
