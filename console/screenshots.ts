@@ -2,16 +2,18 @@
  * Starts a cluster with example data, and saves screenshots of the console.
  *
  * - `npm run screenshots` updates the images in docs/images.
- * - `npm run screenshots -- DIRECTORY` saves all pages in both themes and three widths, to check the design.
+ * - `npm run screenshots -- DIRECTORY [PAGE...]` saves these pages, or all, to check the design: for a desktop in
+ *   both themes, and for a phone.
  */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { chromium, type Browser } from 'playwright-core'
+import type { Replica } from '../clients/node/src/index.ts'
 import { fill, identities, tokenOf } from './example-data.ts'
 
 const project = fileURLToPath(new URL('..', import.meta.url))
@@ -19,11 +21,12 @@ const project = fileURLToPath(new URL('..', import.meta.url))
 const tenant = `data/${encodeURIComponent('acme/production/checkout')}`
 
 const pages: Record<string, string> = {
-  overview: '',
+  services: '',
+  'team-services': '',
   proposals: 'proposals?all=true',
-  services: 'services',
   service: `services/${encodeURIComponent('acme/*/checkout')}`,
   team: `services/${encodeURIComponent('acme/*/checkout')}`,
+  billing: `services/${encodeURIComponent('acme/*/billing')}`,
   tenant,
   collection: `${tenant}/config`,
   key: `${tenant}/config/payment`,
@@ -37,24 +40,40 @@ const pages: Record<string, string> = {
 }
 
 /** A developer opens the other pages. */
-const users: Record<string, string> = { access: 'ops', audit: 'ops', operations: 'ops', team: 'team' }
+const users: Record<string, string> = { access: 'ops', audit: 'ops', operations: 'ops', team: 'team', 'team-services': 'team' }
+
+interface Shot {
+  file: string
+  name: string
+  width: number
+  /** Without it, the picture has the whole page. */
+  height?: number
+  colorScheme: 'light' | 'dark'
+}
+
+/** The pictures of the manual, with their heights. */
+const images = { services: 800, service: 800, review: 800, caught: 640 }
+
+const looks = [[1440, 'light'], [1440, 'dark'], [390, 'light']] as const
 
 const directory = mkdtempSync(join(tmpdir(), 'changewell-screenshots-'))
 const children: ChildProcess[] = []
+const instances: Replica[] = []
 let browser: Browser | null = null
 try {
   const url = await startCluster()
-  for (const [name, id] of Object.entries(await fill(url))) pages[name] = `proposals/${id}`
+  for (const [name, id] of Object.entries(await fill(url, instances))) pages[name] = `proposals/${id}`
   browser = await chromium.launch({ executablePath: '/usr/bin/chromium', args: process.getuid?.() === 0 ? ['--no-sandbox'] : [] })
-  const [target] = process.argv.slice(2)
-  if (target === undefined) {
-    const images = join(project, 'docs/images')
-    await save(browser, url, images, ['service', 'review'], [1280], ['light'])
-  } else {
-    await save(browser, url, target, Object.keys(pages), [1440, 768, 360], ['light', 'dark'])
-  }
+  const [target, ...names] = process.argv.slice(2)
+  const shots: Shot[] = target === undefined
+    ? Object.entries(images).map(([name, height]) => (
+      { file: join(project, `docs/images/${name}.png`), name, width: 1280, height, colorScheme: 'light' }))
+    : (names.length > 0 ? names : Object.keys(pages)).flatMap((name) => looks.map(([width, colorScheme]) => (
+        { file: join(target, `${name}-${width}-${colorScheme}.png`), name, width, colorScheme })))
+  for (const shot of shots) await save(browser, url, shot)
 } finally {
   await browser?.close()
+  await Promise.all(instances.map((instance) => instance.close()))
   const ended = children.map((child) => once(child, 'close'))
   for (const child of children) child.kill()
   await Promise.all(ended)
@@ -96,28 +115,16 @@ async function startCluster (): Promise<string> {
   return urls[0]!
 }
 
-async function save (
-  browser: Browser, url: string, target: string, names: string[], widths: number[], themes: ('light' | 'dark')[]
-): Promise<void> {
-  mkdirSync(target, { recursive: true })
-  for (const colorScheme of themes) {
-    for (const width of widths) {
-      const context = await browser.newContext({ colorScheme, viewport: { width, height: 800 } })
-      for (const name of names) {
-        const page = await context.newPage()
-        const token = tokenOf(users[name] ?? 'ann')
-        await page.addInitScript(`sessionStorage.setItem('authorization', 'Bearer ${token}')`)
-        await page.goto(`${url}/#/${pages[name]}`)
-        await page.locator('h1:visible').last().waitFor()
-        if (name === 'key') await page.locator('.history summary').first().click()
-        if (['service', 'team', 'changes'].includes(name)) await page.locator('.writes ins').first().waitFor()
-        await page.waitForTimeout(2000)
-        const file = widths.length === 1 && themes.length === 1 ? name : `${name}-${width}-${colorScheme}`
-        await page.mouse.move(0, 0)
-        await page.screenshot({ path: join(target, `${file}.png`), fullPage: true })
-        await page.close()
-      }
-      await context.close()
-    }
-  }
+async function save (browser: Browser, url: string, { file, name, width, height, colorScheme }: Shot): Promise<void> {
+  if (pages[name] === undefined) throw new Error(`Unknown page ${name}. Choose from: ${Object.keys(pages).join(', ')}`)
+  const page = await browser.newPage({ colorScheme, viewport: { width, height: height ?? 800 } })
+  await page.addInitScript(`sessionStorage.setItem('authorization', 'Bearer ${tokenOf(users[name] ?? 'ann')}')`)
+  await page.goto(`${url}/#/${pages[name]}`)
+  await page.locator('h1:visible').last().waitFor()
+  if (name === 'key') await page.locator('.history summary').first().click()
+  if (['service', 'team', 'changes'].includes(name)) await page.locator('.writes ins').first().waitFor()
+  await page.waitForTimeout(2500)
+  await page.mouse.move(0, 0)
+  await page.screenshot({ path: file, fullPage: height === undefined })
+  await page.close()
 }
