@@ -121,7 +121,7 @@ const pages: Page[] = [
   { path: 'docs/start/git.md', tokens: [] },
   { path: 'docs/start/incident.md', tokens: [], setup: shortTimeout },
   { path: 'docs/start/locks.md', tokens: [] },
-  { path: 'docs/start/many-services.md', tokens: [], setup: packageAndGit, saved: ['app.mjs'] },
+  { path: 'docs/start/many-services.md', tokens: [], setup: packageAndGit, saved: ['app.mjs'], ports: [8081, 8082] },
   { path: 'docs/concepts/proposals.md', tokens: [] },
   { path: 'docs/start/undo.md', tokens: ['ann', 'bob'] },
 ]
