@@ -73,10 +73,12 @@ const sharedTimeout = [
   'changewell put acme/env TIMEOUT_MS 250',
 ]
 
+const gitUser = 'git config --global user.name Ann && git config --global user.email ann@example.com'
+
 const packageAndGit = [
   `mkdir -p lib/node_modules && ln -s '${project}' lib/node_modules/changewell`,
   'export npm_config_prefix=$PWD npm_config_update_notifier=false npm_config_progress=false',
-  'git config --global user.name Ann && git config --global user.email ann@example.com',
+  gitUser,
 ]
 
 const settingsCollection = ['changewell tenants create acme', 'changewell collections create acme/settings']
@@ -118,7 +120,7 @@ const pages: Page[] = [
   { path: 'docs/concepts/protection.md', tokens: [], setup: sharedTimeout },
   { path: 'docs/concepts/rings.md', tokens: [], setup: sharedTimeout },
   { path: 'docs/start/getting-started.md', tokens: [] },
-  { path: 'docs/start/git.md', tokens: [] },
+  { path: 'docs/start/git.md', tokens: [], setup: [gitUser] },
   { path: 'docs/start/incident.md', tokens: [], setup: shortTimeout },
   { path: 'docs/start/locks.md', tokens: [] },
   { path: 'docs/start/many-services.md', tokens: [], setup: packageAndGit, saved: ['app.mjs'], ports: [8081, 8082] },
