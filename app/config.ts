@@ -75,7 +75,7 @@ const schemas = {
     description: 'Peer address to advertise, optionally followed by a comma and the client address (host:port). ' +
       'Detected if empty. Ports default to the listen ports.',
   }),
-  role: oneOf(['voter', 'replica'], { default: 'voter', description: 'Role of the node when it joins a cluster. A replica does not vote.' }),
+  role: oneOf(['voter', 'replica'], { default: 'voter', description: 'Role of the node when it joins a cluster. The role replica makes it a non-voter.' }),
   clusterVersionMax: integer({
     default: supportedClusterVersion,
     minimum: firstClusterVersion,
@@ -168,7 +168,7 @@ const schemas = {
   blockSecondsMax: seconds(300, 1, 86_400, 'Maximum duration of a long poll'),
   blockedReadersMax: count('readers', 10_000, 0, 1_000_000, withReserve('Maximum number of waiting long polls')),
   streamsMax: count('streams', 12_000, 0, 1_000_000, withReserve('Maximum number of open streams')),
-  consumersMax: count('consumers', 20_000, 0, 1_000_000, 'Maximum number of consumers whose reports the node keeps. A report counts once for each 2 KiB.'),
+  consumersMax: count('instances', 20_000, 0, 1_000_000, 'Maximum number of instances whose reports the node keeps. A report counts once for each 2 KiB.'),
   snapshotsMax: count('snapshots', 4, 0, 1000, withReserve('Maximum number of concurrent snapshot downloads')),
   streamHeartbeatSeconds: seconds(15, 1, 3600, 'Heartbeat interval on idle streams'),
   streamStallSeconds: seconds(60, 1, 86_400, 'Timeout for a client that stops reading a stream, page or snapshot'),

@@ -139,7 +139,7 @@ export function gapsOf (list: Omit<ConsumerList, 'consumers' | 'counts'>): strin
   if (unreachable.length > 0) gaps.push(`There is no response from ${unreachable.join(', ')}.`)
   if (restarted === undefined && incompleteSeconds > 0) gaps.push('The cluster has just restarted.')
   for (const name of restarted ?? []) gaps.push(`The node ${name} has just restarted.`)
-  for (const name of busy) gaps.push(`Many replicas are reconnecting to the node ${name}.`)
+  for (const name of busy) gaps.push(`Many instances are reconnecting to the node ${name}.`)
   for (const name of full) gaps.push(`The node ${name} has no room for more reports (CHANGEWELL_CONSUMERS_MAX).`)
   return gaps
 }
@@ -159,7 +159,7 @@ export function consumerProblem ({ state, revision, rejected, revoked, readiness
 
 /** Describes a process that is not ready. The text comes from a reader, so escape it. */
 export function readinessText ({ state, reason, blocked }: Readiness): string {
-  const starting = blocked === true ? 'is waiting' : 'is starting'
+  const starting = blocked === true ? 'is blocked' : 'is starting'
   return `${state === 'starting' ? starting : 'is not ready'}${reason ? `: ${reason}` : ''}`
 }
 

@@ -13,5 +13,5 @@ export function authorText (identity: string | undefined, { root, actor }: Respo
 export function bypassText ({ emergency, skippedBy, skippedStages }: Review): string | undefined {
   if (emergency !== undefined) return `EMERGENCY: ${emergency}`
   if (skippedBy !== undefined) return `STAGES SKIPPED by ${skippedBy}`
-  return skippedStages === undefined ? undefined : 'STAGES SKIPPED for lack of consumers'
+  return skippedStages === undefined ? undefined : 'STAGES SKIPPED for lack of instances'
 }

@@ -6,7 +6,7 @@ const lateSecondsMax = 300
 const namesMax = 3
 
 /** Lists the problems of consumers. The texts contain names that readers have chosen, so escape them. */
-export function findConsumerFaults (list: ConsumerList): Fault[] {
+export function findConsumerFaults (list: ConsumerList, noun = 'instance'): Fault[] {
   const { consumers, full = [] } = list
   const counts = conditionsIn(list)
   const inState = (wanted: Condition): Consumer[] => consumers.filter((each) => conditionOf(each) === wanted)
@@ -22,12 +22,12 @@ export function findConsumerFaults (list: ConsumerList): Fault[] {
     const names = listed.slice(0, namesMax).map(consumerName)
     const examples = names.length === 0 ? '' : `: ${names.join(', ')}${total > names.length ? ' and others' : ''}`
     return {
-      problem: `${total} ${total === 1 ? 'consumer has' : 'consumers have'} ${what}${examples}.`,
+      problem: `${total} ${total === 1 ? `${noun} has` : `${noun}s have`} ${what}${examples}.`,
       solution: `${fix} For details, run: changewell consumers`,
     }
   })
   return faults.concat(full.map((name) => ({
-    problem: `Node ${name} has no room for more reports of consumers.`,
+    problem: `Node ${name} has no room for more reports of ${noun}s.`,
     solution: 'Raise CHANGEWELL_CONSUMERS_MAX. To find a program with too many instances, run: changewell consumers',
   })))
 }

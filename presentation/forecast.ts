@@ -14,6 +14,13 @@ export interface ForecastText {
   notes: string[]
 }
 
+type Noun = keyof typeof nounForms
+
+const nounForms = {
+  instance: { one: 'an instance', several: 'Instances' },
+  consumer: { one: 'a consumer', several: 'Consumers' },
+}
+
 const rowsMax = 8
 const namesMax = 3
 
@@ -24,19 +31,24 @@ const untriedReasons: Record<UntriedCause, string> = {
   'too-large': 'change too large for a trial',
 }
 
-/** @param durationText formats seconds */
+/**
+ * @param durationText formats seconds
+ * @param noun the word for an instance in the sentences of release 0.4.0
+ */
 export function describeForecast (
   forecast: Forecast, stages: ReadonlyArray<StageRequest & { percent?: number }>,
-  durationText: (seconds: number) => string
+  durationText: (seconds: number) => string, noun: Noun = 'instance'
 ): ForecastText {
   const { programs, seconds } = forecast
   const extent = extentOf(forecast).map((part) => `${part}, `).join('')
   const wouldPause = !stages.some(({ percent }, at) => (
     percent !== undefined || programs.some((each) => each.stages[at]! > 0)))
   return {
-    summary: wouldPause ? 'The rollout would pause, because no ring has a consumer.' : `The rollout ${extent && `${extent}and `}takes about ${durationText(seconds)}.`,
+    summary: wouldPause
+      ? `The rollout would pause, because no ring has ${nounForms[noun].one}.`
+      : `The rollout ${extent && `${extent}and `}takes about ${durationText(seconds)}.`,
     table: programs.length === 0 ? [] : [['Program', 'Instances', ...stages.map(({ ring }) => ring)], ...rowsOf(forecast, stages)],
-    warnings: warningsOf(forecast),
+    warnings: warningsOf(forecast, noun),
     notes: [spareNoteOf(forecast), probeNoteOf(forecast)].filter((note) => note !== undefined),
   }
 }
@@ -66,7 +78,7 @@ function rowsOf ({ programs, programCount }: Forecast, stages: readonly StageReq
   return [...rows, rowOf(`${numberText(programCount - rows.length)} more programs`, rest, programs.length < programCount ? '+' : '')]
 }
 
-function warningsOf ({ programs, untried, untriedCount, gaps }: Forecast): string[] {
+function warningsOf ({ programs, untried, untriedCount, gaps }: Forecast, noun: Noun): string[] {
   const warnings: string[] = []
   if (!programs.some(isInStage)) {
     warnings.push('No running program can try the change in a stage.')
@@ -93,7 +105,7 @@ function warningsOf ({ programs, untried, untriedCount, gaps }: Forecast): strin
   if (untriedCount > untried.length) {
     warnings.push(`Only the last write reaches ${countText(untriedCount - untried.length, 'more group')} of instances.`)
   }
-  if (gaps.length > 0) warnings.push(`Consumers can be missing. ${gaps.join(' ')}`)
+  if (gaps.length > 0) warnings.push(`${nounForms[noun].several} can be missing. ${gaps.join(' ')}`)
   return warnings
 }
 

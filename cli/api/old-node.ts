@@ -9,6 +9,7 @@ import { ExplainedError } from '../../lib/explained-error.ts'
 import type { Consumer } from '../../model/consumer.ts'
 import type { RawJson } from '../../model/json/raw-json.ts'
 import type { Promotion, TenantHistory } from '../../presentation/responses.ts'
+import { instanceNoun } from '../terminal/instance-noun.ts'
 import { isRejection, RejectedError, type Call } from './call.ts'
 import type { Change } from './change.ts'
 
@@ -158,9 +159,10 @@ export function explainMissingApprovals (error: unknown): never {
 export function explainMissingConsumers (tenant: string | undefined): (error: unknown) => never {
   return (error) => {
     if (!lacksRoute(error)) throw error
+    const noun = instanceNoun(process.stderr)
     throw new ExplainedError(tenant === undefined
-      ? 'the node runs a release that lists only the consumers of one tenant. Name a tenant.'
-      : 'the node runs a release that does not know consumers. Upgrade the cluster.')
+      ? `the node runs a release that lists only the ${noun}s of one tenant. Name a tenant.`
+      : `the node runs a release that does not know ${noun}s. Upgrade the cluster.`)
   }
 }
 

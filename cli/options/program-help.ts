@@ -23,7 +23,7 @@ Read and write:
 
 Deliver and repair:
   changewell run acme/web/env -- node app.js  Run a program with these values
-  changewell consumers acme                   Show which programs are up to date
+  changewell consumers acme                   Show which instances are up to date
   changewell history acme --since 1h          Show what has changed
   changewell undo 42                          Take back the write of revision 42
 

@@ -1,4 +1,5 @@
 /* Describes the progress of a rollout. */
+import { stdout } from 'node:process'
 import type { RolloutDetails, RolloutProgram } from '../../presentation/responses.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
 import { consumerName, readinessText } from '../../model/consumer.ts'
@@ -34,7 +35,9 @@ export function programsTable (programs: RolloutProgram[]): string {
   ])
   if (rest.length > 0) rows.push([`${rest.length} more programs`, countsText(statusCountsOf(rest)), 'to see all, add --json'])
   const problems = shown.flatMap((each) => probeProblemOf(each)?.line ?? [])
-  return table([['PROGRAM', 'INSTANCES', 'PICKED'], ...rows]) + problems.map((line) => `${line}\n`).join('')
+  // A pipe keeps the heading of release 0.4.0.
+  const headings = ['PROGRAM', 'INSTANCES', stdout.isTTY ? 'CANARIES' : 'PICKED']
+  return table([headings, ...rows]) + problems.map((line) => `${line}\n`).join('')
 }
 
 /**

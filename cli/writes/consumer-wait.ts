@@ -7,6 +7,7 @@ import type { Verdict } from '../../model/verdict/types.ts'
 import { Watch } from '../../model/verdict/watch.ts'
 import { callOf, type StreamCall } from '../api/call.ts'
 import { hasLostCredentials } from '../api/lost-credentials.ts'
+import { instanceNoun } from '../terminal/instance-noun.ts'
 import { VerdictSource } from './ask-verdict.ts'
 import { findReplaced, OtherValues } from './other-values.ts'
 import { printNewLines, startingLinesOf } from './starting-consumers.ts'
@@ -35,6 +36,8 @@ export interface Failure {
   /** True if the credentials have ended, so the command can neither judge nor undo the write. */
   isUnknown?: boolean
 }
+
+const noun = instanceNoun(stderr)
 
 const firstPollMs = 25
 
@@ -87,10 +90,10 @@ export class ConsumerWait {
       return null
     }
     if (this.#watch.phase === 'done') return null
-    stderr.write(`Watching the consumers for ${this.#demands.bakeSeconds} s.\n`)
+    stderr.write(`Watching the ${noun}s for ${this.#demands.bakeSeconds} s.\n`)
     const lateFailure = await this.#pollUntilGood(bakePollMsMax)
     if (lateFailure !== null) return lateFailure
-    stderr.write(`The consumers still run with revision ${this.#write.revision}.\n`)
+    stderr.write(`The ${noun}s still run with revision ${this.#write.revision}.\n`)
     return null
   }
 
@@ -141,7 +144,7 @@ export class ConsumerWait {
     this.#showProgress(verdict)
     const isGood = verdict.result === 'good'
     const failure = isGood ? await this.#checkOtherValues() : this.#failureOf(verdict)
-    if (this.#isCutOff) stderr.write('The consumers can be watched again.\n')
+    if (this.#isCutOff) stderr.write('The instances can be watched again.\n')
     this.#isCutOff = false
     return failure
   }
@@ -150,7 +153,7 @@ export class ConsumerWait {
     const { revision } = this.#write
     const isBaking = this.#watch.phase === 'baking'
     const isReplaced = verdict.cause === 'replaced'
-    const note = ' The consumers have a problem with other values too. ' +
+    const note = ` The ${noun}s have a problem with other values too. ` +
       `To undo the write anyway, run: changewell undo ${revision}`
     return {
       reason: failureOf(verdict, { ...this.#demands, revision, isBaking }),
@@ -167,7 +170,7 @@ export class ConsumerWait {
       this.#isCutOff = true
       return { reason: error.message, isFinal: true, isUnknown: true }
     }
-    if (!this.#isCutOff) stderr.write(`Cannot watch the consumers, retrying: ${error.message}\n`)
+    if (!this.#isCutOff) stderr.write(`Cannot watch the instances, retrying: ${error.message}\n`)
     this.#isCutOff = true
     return {
       reason: `cannot confirm revision ${this.#write.revision}: ${error.message}`,
@@ -185,7 +188,7 @@ export class ConsumerWait {
   }
 
   #showExcuse (): void {
-    if (!this.#hasShownExcuse) stderr.write('Waiting for the consumers to report again.\n')
+    if (!this.#hasShownExcuse) stderr.write(`Waiting for the ${noun}s to report again.\n`)
     this.#hasShownExcuse = true
   }
 
@@ -194,14 +197,14 @@ export class ConsumerWait {
     const lists = await this.#tenants.listConsumers().catch(() => [])
     const all = lists.flatMap(({ consumers }) => consumers)
     if (all.some(({ revoked }) => revoked)) {
-      return 'No live consumer has confirmed the write, and some have lost their access.'
+      return `No live ${noun} has confirmed the write, and some have lost their access.`
     }
     const readsCollection = ({ collections }: Consumer): boolean => (
       collection === undefined || collections?.includes(collection) !== false)
     if (!all.filter(isLive).some(readsCollection)) {
-      return 'No live consumer reads this data, so nothing has confirmed it.'
+      return `No live ${noun} reads this data, so nothing has confirmed it.`
     }
-    return 'The write changes no value of the live consumers, so nothing has confirmed it. ' +
+    return `The write changes no value of the live ${noun}s, so nothing has confirmed it. ` +
       'Overrides hide it, or they read other data.'
   }
 
@@ -240,7 +243,7 @@ export class ConsumerWait {
 
 function failureOfLacking (lacking: Consumer[]): Failure {
   const lines = lacking.map((each) => `${consumerName(each)}: ${consumerProblem(each)}`)
-  const consumers = count(lacking.length, 'consumer')
+  const consumers = count(lacking.length, noun)
   return {
     reason: `${consumers} did not apply the unchanged keys:${listOf(lines)}`,
     keepsWrite: true,

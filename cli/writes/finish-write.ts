@@ -3,6 +3,7 @@ import { stderr, stdout } from 'node:process'
 import type { Import, Submitted } from '../../presentation/responses.ts'
 import type { SubmitOptions } from '../api/post-write.ts'
 import type { Outcome } from '../api/write-plan.ts'
+import { instanceNoun } from '../terminal/instance-noun.ts'
 import { printJson } from '../terminal/print-json.ts'
 import { printRevision } from '../terminal/print-revision.ts'
 import { printStaging } from '../terminal/staging.ts'
@@ -70,7 +71,9 @@ async function followRollout (
   }
 
   stderr.write(`Waiting for the end of rollout ${id}. It continues if you stop this command.\n`)
-  if (bake !== undefined) stderr.write('The stages watch the consumers, so --bake has no effect.\n')
+  if (bake !== undefined) {
+    stderr.write(`The stages watch the ${instanceNoun(stderr)}s, so --bake has no effect.\n`)
+  }
   if (options.revertOnFailure) {
     stderr.write('The cluster decides whether to take a failed rollout back, ' +
       'so --revert-on-failure has no effect.\n')

@@ -16,7 +16,7 @@ export interface ProblemLine {
 export function startingLinesOf ({ result, suspects }: Verdict): ProblemLine[] {
   if (result !== 'unknown') return []
   const starting = suspects.instances
-    .filter(({ problem }) => /^is (starting|waiting): /.test(problem))
+    .filter(({ problem }) => /^is (starting|blocked): /.test(problem))
   return starting.map((each) => ({
     line: escapeLine(`${consumerName(each)} ${each.problem}`),
     kind: `${each.name} in ${each.tenant} ${each.problem}`,

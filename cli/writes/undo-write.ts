@@ -32,7 +32,7 @@ type Conflict = Partial<Problems['UNDO_CONFLICT']>
 
 /** Takes back a write that its consumers did not confirm. Returns sentences with the result. */
 export async function undoWrite (call: Call, write: Write): Promise<string> {
-  const message = `Undo revision ${write.revision}, which a consumer did not apply`
+  const message = `Undo revision ${write.revision}, which an instance did not apply`
   try {
     return await undoInNode(call, write, message).catch(async (error: unknown) => {
       if (!lacksRoute(error)) throw error

@@ -1,8 +1,10 @@
-/* Explains a verdict on a terminal. */
+/* Explains a verdict on standard error. */
+import { stderr } from 'node:process'
 import { count } from '../../lib/amounts.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
 import { consumerName } from '../../model/consumer.ts'
 import type { Findings, Verdict } from '../../model/verdict/types.ts'
+import { instanceNoun } from '../terminal/instance-noun.ts'
 
 export interface Awaited {
   revision: number
@@ -12,6 +14,7 @@ export interface Awaited {
   isStrict: boolean
 }
 
+const noun = instanceNoun(stderr)
 const listedMax = 20
 
 /** Returns null if no consumer is known. */
@@ -23,18 +26,18 @@ export function progressOf (verdict: Verdict, revision: number): string | null {
   }
   if (expected === 0) return null
   const verb = running === 1 ? 'has' : 'have'
-  return `${running} of ${count(expected, 'consumer')} ${verb} applied revision ${revision}.`
+  return `${running} of ${count(expected, noun)} ${verb} applied revision ${revision}.`
 }
 
 export function warningsOf ({ result, ended, ignored }: Verdict): string[] {
   const warnings: string[] = []
   if (result === 'good' && ended.count > 0) {
-    warnings.push(`${count(ended.count, 'consumer')} ended during the wait:${findingsText(ended)}`)
+    warnings.push(`${count(ended.count, noun)} ended during the wait:${findingsText(ended)}`)
   }
   if (ignored.count > 0) {
     const isUnwell = hasRejection(ignored) || hasUnready(ignored)
-    const noun = isUnwell ? 'unwell consumer' : 'silent or failed consumer'
-    warnings.push(`ignored ${count(ignored.count, noun)}:${findingsText(ignored)}`)
+    const kind = isUnwell ? 'unwell' : 'silent or failed'
+    warnings.push(`ignored ${count(ignored.count, `${kind} ${noun}`)}:${findingsText(ignored)}`)
   }
   return warnings
 }
@@ -43,7 +46,7 @@ export function warningsOf ({ result, ended, ignored }: Verdict): string[] {
 export function failureOf (verdict: Verdict, awaited: Awaited): string {
   const { revision, consumersMin, isBaking, isStrict } = awaited
   const { cause, suspects, running } = verdict
-  const consumers = count(suspects.count, 'consumer')
+  const consumers = count(suspects.count, noun)
   const list = suspectsText(suspects)
   switch (cause) {
     case 'rejected':
@@ -53,7 +56,7 @@ export function failureOf (verdict: Verdict, awaited: Awaited): string {
     case 'restarts':
       return `${consumers} did not stay up with revision ${revision}:${list}`
     case 'unready':
-      return `${consumers} did not work with revision ${revision}:${list}`
+      return `${count(suspects.count, 'instance')} did not work with revision ${revision}:${list}`
     case 'vanished':
       return `${consumers} ended after revision ${revision}, and did not return:${list}`
     case 'lost': {
@@ -68,7 +71,7 @@ export function failureOf (verdict: Verdict, awaited: Awaited): string {
     case 'ended':
       return noneRunsText(suspects, revision)
     case 'too-few':
-      return `--min-consumers requires ${count(consumersMin, 'consumer')}, ` +
+      return `--min-consumers requires ${count(consumersMin, noun)}, ` +
         `but the number with revision ${revision} is ${running}.`
   }
   if (cause === 'absent' && running === 0) return noneRunsText(suspects, revision) + list
@@ -77,10 +80,10 @@ export function failureOf (verdict: Verdict, awaited: Awaited): string {
 
 function noneRunsText (suspects: Findings, revision: number): string {
   if (hasUnready(suspects)) {
-    return `no consumer is ready with revision ${revision}:${findingsText(suspects)}`
+    return `no instance is ready with revision ${revision}:${findingsText(suspects)}`
   }
   const reason = hasRejection(suspects) ? 'reject other values' : 'have failed or ended'
-  return `no consumer runs with revision ${revision}, because they ${reason}.`
+  return `no ${noun} runs with revision ${revision}, because they ${reason}.`
 }
 
 function timeoutText ({ cause, suspects, gaps }: Verdict, awaited: Awaited): string {
@@ -94,11 +97,11 @@ function timeoutText ({ cause, suspects, gaps }: Verdict, awaited: Awaited): str
     ? `did not stay current after revision ${revision}`
     : `did not ${goal} revision ${revision} within ${waitSeconds} s`
   const note = gaps.length > 0 ? `\nThe ${incompleteText(gaps)}` : ''
-  return `${count(suspects.count, 'consumer')} ${fault}:${suspectsText(suspects)}${note}`
+  return `${count(suspects.count, noun)} ${fault}:${suspectsText(suspects)}${note}`
 }
 
 function incompleteText (gaps: string[]): string {
-  return `list of consumers is incomplete. ${gaps.join(' ')}`
+  return `list of ${noun}s is incomplete. ${gaps.join(' ')}`
 }
 
 function suspectsText ({ count, instances }: Findings): string {

@@ -8,6 +8,7 @@ import type { ChangePage } from '../../presentation/responses.ts'
 import { callOf, openCall, openStreamCall, type Call } from '../api/call.ts'
 import { listConsumers } from '../api/consumers.ts'
 import { durationOption } from '../options/duration.ts'
+import { instanceNoun } from '../terminal/instance-noun.ts'
 import { ConsumerWait } from './consumer-wait.ts'
 import { explainingStop } from './explaining-stop.ts'
 import { undoWrite, type Write } from './undo-write.ts'
@@ -28,14 +29,14 @@ export interface WaitOptions {
 }
 
 const help = {
-  wait: 'Wait until all consumers have applied the write, such as 30s. ' +
+  wait: 'Wait until all instances have applied the write, such as 30s. ' +
     'Fails if one is late or rejects it. ' +
     'Follows a rollout to its end first, however long that takes.',
-  minConsumers: 'With --wait, fail unless this many consumers have applied the write',
-  bake: 'After --wait, watch the consumers for this time, such as 2m. ' +
+  minConsumers: 'With --wait, fail unless this many instances have applied the write',
+  bake: 'After --wait, watch the instances for this time, such as 2m. ' +
     'Fails if one rejects the write, or if more than a quarter of a program crash, ' +
     'hang or stay unready.',
-  strict: 'With --wait, fail if any consumer is lost or rejects its values, ' +
+  strict: 'With --wait, fail if any instance is lost or rejects its values, ' +
     'as before you revoke an old password',
   revertOnFailure: 'Undo the write if --wait or --bake fails',
 }
@@ -76,7 +77,7 @@ export async function assertCanWait ({ url, wait }: WaitOptions, tenant: string)
   await listConsumers(await openCall(url), tenant, 'limit=0').catch((error: Error) => {
     // The write can create the tenant.
     if (isMissingTenant(error)) return
-    const reason = `--wait cannot list the consumers: ${error.message}`
+    const reason = `--wait cannot list the ${instanceNoun(stderr)}s: ${error.message}`
     throw new ExplainedError(`nothing was written, because ${reason}`)
   })
 }

@@ -15,7 +15,7 @@ const clauses: Array<[ShownState[], string, string]> = [
   [['loops'], 'keeps restarting', 'keep restarting'],
   [['unready'], 'is not ready', 'are not ready'],
   [['starting'], 'is starting', 'are starting'],
-  [['blocked'], 'is waiting', 'are waiting'],
+  [['blocked'], 'is blocked', 'are blocked'],
   [['replaced'], 'has a later value', 'have a later value'],
   [['late'], 'does not have it yet', 'do not have it yet'],
   [['missing'], 'cannot be reached', 'cannot be reached'],

@@ -113,7 +113,7 @@ export const change = Type.Object({
   undoneProposal: Type.Optional(Type.Integer({ description: 'Id of the proposal or rollout that the change takes back.' })),
   emergency: Type.Optional(Type.String({ description: 'The reason of an emergency write, which passes protections and freezes.' })),
   skippedBy: Type.Optional(Type.String({ description: 'The caller that has finished the rollout before the end of its stages, or `anonymous`.' })),
-  skippedStages: Type.Optional(Type.Integer({ description: 'Number of stages that the rollout has skipped, because no consumer could try the change.' })),
+  skippedStages: Type.Optional(Type.Integer({ description: 'Number of stages that the rollout has skipped, because no instance could try the change.' })),
   automatic: Type.Optional(Type.Boolean({ description: 'True if the cluster has taken back the values of a rollout. The change then has no `author`. Otherwise absent.' })),
   ...commit,
   message: Type.Optional(Type.String({ description: messagePurpose })),
@@ -211,7 +211,7 @@ export const knownRightsHeader = {
 export const consumerHeader = {
   'changewell-consumer': Type.Optional(Type.String({
     pattern: '^[A-Za-z0-9_-]{16,64}$',
-    description: 'A random id that a consumer sends with its reports and with the streams of its tenant. If the client closes its stream of `GET /changes` and opens no other, the consumer is silent after eight seconds.',
+    description: 'A random id that an instance sends with its reports and with the streams of its tenant. If the client closes its stream of `GET /changes` and opens no other, the instance is silent after eight seconds.',
     examples: ['9f2c41d07be35a68c1d4e7f0a3b69c52'],
   })),
 }

@@ -1,3 +1,4 @@
+import { stdout } from 'node:process'
 import t from 'tap'
 import { programsTable } from '../../cli/terminal/rollout-text.ts'
 import { stagingLines } from '../../cli/terminal/staging.ts'
@@ -9,15 +10,15 @@ const stages: NonNullable<Staging['stages']> = [5, 25].map((percent) => (
 function linesOf (fields: Partial<Forecast>): string[] {
   const { programs = [], untried = [] } = fields
   const counts = { programCount: programs.length, untriedCount: untried.length }
-  return stagingLines({ stages, forecast: { programs, untried, ...counts, seconds: 1260, gaps: [], ...fields } })
+  return stagingLines(stdout, { stages, forecast: { programs, untried, ...counts, seconds: 1260, gaps: [], ...fields } })
 }
 
 const program = (name: string, instances: number, stages: number[]) => (
   { tenant: 'acme', name, instances, stages, hasCanary: instances > 1 })
 
 t.test('prints only the stages for a node that sends no forecast', async (t) => {
-  t.strictSame(stagingLines({ stages }), ['Stages: 5%:10m,25%:10m'])
-  t.strictSame(stagingLines(), [])
+  t.strictSame(stagingLines(stdout, { stages }), ['Stages: 5%:10m,25%:10m'])
+  t.strictSame(stagingLines(stdout), [])
 })
 
 t.test('lists the programs, and those that have no canary or get no trial', async (t) => {

@@ -5,6 +5,8 @@ import { valueChanges } from '../../cli/terminal/value-differences.ts'
 import { program } from '../support/build.ts'
 import { matches } from '../support/matches.ts'
 import { startNodeProcess } from '../support/node-process.ts'
+import { run } from './command.ts'
+import { runInTerminal } from './terminal.ts'
 
 test('uses colors only on a terminal, and never with NO_COLOR', async (t) => {
   const { url } = await startNodeProcess(t)
@@ -13,6 +15,15 @@ test('uses colors only on a terminal, and never with NO_COLOR', async (t) => {
   ], { encoding: 'utf8', env: { PATH: process.env.PATH, TERM: 'xterm-256color', ...environment } })
   t.match(inTerminal({}), '\x1b[1mSETTING ')
   t.match(inTerminal({ NO_COLOR: '1' }), /^SETTING +VALUE/)
+})
+
+test('says instance on a terminal, and keeps the word of release 0.4.0 in a pipe', async (t) => {
+  const { url } = await startNodeProcess(t)
+  const put = ['put', 'acme/env', 'WORKERS', '1', '--wait', '60s', '--url', url]
+  await run(t, ['collections', 'create', 'acme/env', '--parents', '--url', url])
+  t.match((await run(t, put)).stderr, 'No live consumer reads this data')
+  t.match((await runInTerminal(t, put)).output, 'No live instance reads this data')
+  t.match((await runInTerminal(t, [...put, '2>&1', '>/dev/tty', '|', 'cat'])).output, 'No live consumer reads this data')
 })
 
 test('formats recent times as relative times, and older times as local times', async (t) => {

@@ -33,7 +33,7 @@ t.test('reports the loss of its node during --bake, and prints no earlier summar
   await site.node.app.close()
   const { code, stderr } = await command.ended
   t.equal(code, 1)
-  t.equal(stderr.match(/Cannot watch the consumers, retrying: /g)?.length, 1)
+  t.equal(stderr.match(/Cannot watch the instances, retrying: /g)?.length, 1)
   t.match(stderr, `changewell: cannot confirm revision ${revision}: `)
   t.notMatch(stderr, 'with it')
 })

@@ -127,13 +127,13 @@ t.test('says why an instance has not passed --wait', async (t) => {
   t.match(await put(starting, '3s'),
     '1 consumer did not become ready with revision 6 within 3 s:\n  web (a) in acme/production: is starting: connection refused\n')
   t.match(await put(unready, '60s'),
-    '1 consumer did not work with revision 7:\n  web (a) in acme/production: is not ready: status 500\\t\\u001b[2J\n')
+    '1 instance did not work with revision 7:\n  web (a) in acme/production: is not ready: status 500\\t\\u001b[2J\n')
   const repair = site.start(['put', 'acme/production/config', 'k', '0', '--wait', '3s'])
   await waitFor(async () => await site.node.revision() === 8, 'the write')
   // An unwell instance gets some time to react.
   advanceClock()
   const { stderr } = await repair.ended
-  t.match(stderr, /no consumer is ready with revision 8:\n.*is not ready: status 500.*\nNothing was undone/)
+  t.match(stderr, /no instance is ready with revision 8:\n.*is not ready: status 500.*\nNothing was undone/)
 })
 
 t.test('shows the probes of a rollout, and leaves the problems of a trial to it', async (t) => {

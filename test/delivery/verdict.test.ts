@@ -278,7 +278,7 @@ test('counts a blocked process as late, even after its confirmation', async (t) 
   matches(t, verdictAt(600, [...many(8), starting, running(-day, { instance: 'b', probe })]), {
     result: 'unknown',
     cause: 'late',
-    summary: '8 of 10 instances run with it; a is starting; b is waiting',
-    suspects: { instances: [{ problem: 'is waiting: no quota' }, { instance: 'a' }] },
+    summary: '8 of 10 instances run with it; a is starting; b is blocked',
+    suspects: { instances: [{ problem: 'is blocked: no quota' }, { instance: 'a' }] },
   })
 })

@@ -64,7 +64,7 @@ t.test('shows the extra instance of a rollout, and the rolling update after its 
     ['shop/deployment/web', 'whole workload', 'gets a rolling update after the last write'],
     ['db in acme/db', 'no canary'],
     ['shop/deployment/db', 'whole workload', 'gets a rolling update after the last write, and is starting: 2 of 3 pods are updated'],
-    ['web (web-trial-x7k2p) in acme/web is waiting: exceeded quota'],
+    ['web (web-trial-x7k2p) in acme/web is blocked: exceeded quota'],
   ])
 
   const rows = (await changewell('consumers')).stdout.trimEnd().split('\n').map((line) => line.split('\t'))

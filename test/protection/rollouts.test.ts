@@ -61,7 +61,7 @@ t.test('picks a process if the ring of a protection has no consumer, and needs n
   t.strictSame(ids.map((id) => fleet.record(id).rollout!.stages[0]!.state), ['passed', 'skipped'])
   t.equal(fleet.exposed.length, 2)
   const { stdout, stderr } = await run(t, ['audit', fleet.tenant], { CHANGEWELL_URL: node.url })
-  const mark = `rollout ${ids[1]}, STAGES SKIPPED for lack of consumers`
+  const mark = `rollout ${ids[1]}, STAGES SKIPPED for lack of instances`
   t.strictSame(stdout.match(/rollout \d+, STAGES SKIPPED[^)]*/g), [mark, mark], 'the new collection and its key')
   t.match(stderr, '2 changes with skipped stages.')
 })

@@ -17,7 +17,7 @@ const pageRecordsMax = 1000
 export default function audit (command: Command): void {
   addNodeOptions(command)
     .description('Shows who has changed tokens, rules, issuers, settings, hooks, members, protections and freezes, newest first. Requires the role audit. ' +
-      'With a tenant, shows all changes to its data instead, and marks commits, emergencies, skipped stages and changes without approval. This requires the role read.')
+      'With a tenant, shows all changes to its data instead, and labels commits, emergencies, skipped stages and changes without approval. This requires the role read.')
     .argument('[tenant]', 'A tenant with its child tenants and the values that it inherits, such as acme/production')
     .addOption(momentOption('--since <time>', 'With a tenant, list the changes after this revision or time'))
     .addOption(momentOption('--until <time>', 'With a tenant, list the changes up to this revision or time'))

@@ -56,9 +56,9 @@ const onceMs = 30_000
 /** Adds the options that `sync` and `run` have in common. */
 export function addSubscriptionOptions (command: Command, defaultName: string): Command {
   return command
-    .addOption(new Option('--name <name>', `Name in the list of consumers (default: ${defaultName})`).argParser(checkLabel))
-    .option('--instance <name>', 'Name of this instance in the list of consumers. It also replaces the host name for --rings.', checkLabel)
-    .option('--rings <list>', 'Read the ring that the host name picks, or else the tenant. Each percentage includes the rings before it, as in canary=5,early=25.', checkRings)
+    .addOption(new Option('--name <name>', `Name of the program in reports (default: ${defaultName})`).argParser(checkLabel))
+    .option('--instance <name>', 'Name of this instance in reports', checkLabel)
+    .option('--rings <list>', 'Read the ring that --instance or the host name picks, or else the tenant. Each percentage includes the rings before it, as in canary=5,early=25.', checkRings)
     .addOption(unsealOption())
     .option('--cache <folder>', 'Folder for the copy that is used while no node responds (default: CHANGEWELL_CACHE or ~/.cache/changewell)')
     .option('--no-cache', 'Keep no copy on disk')

@@ -42,15 +42,15 @@ Examples:
     .addArgument(new Argument('<id>', 'Node id (16 hex digits)').argParser(nodeId))
     .requiredOption('--peer <host:port>', 'Peer address of the node')
     .requiredOption('--api <host:port>', 'Client address of the node')
-    .addOption(new Option('--role <role>', 'Role of the node').choices(['voter', 'replica']).default('voter'))
+    .addOption(new Option('--role <role>', 'Role of the node. A non-voter has the role replica.').choices(['voter', 'replica']).default('voter'))
     .action(async (id: string, options: AddOptions) => {
       const { role, peer, api } = options
       await send(id, options, 'POST', '', { id, role, peerAddress: peer, apiAddress: api })
     })
-  change('promote', 'Make a replica a voter')
+  change('promote', 'Make a non-voter a voter')
     .argument('<member>', memberDescription)
     .action((member: string, options: ChangeOptions) => send(member, options, 'PUT', pathOf(member), { role: 'voter' }))
-  change('demote', 'Make a voter a replica')
+  change('demote', 'Make a voter a non-voter')
     .argument('<member>', memberDescription)
     .action((member: string, options: ChangeOptions) => send(member, options, 'PUT', pathOf(member), { role: 'replica' }))
   change('remove', 'Remove members permanently, one at a time. The leader first transfers leadership.')

@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 import type { Cluster, ClusterHealth, Health } from '../../../presentation/responses.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { styled } from '../../terminal/guard.ts'
+import { instanceNoun } from '../../terminal/instance-noun.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { bytesText } from '../../../lib/amounts.ts'
@@ -20,7 +21,7 @@ import { findConsumerFaults } from '../../../presentation/consumer-faults.ts'
 export default function status (command: Command): void {
   addNodeOptions(command)
     .description('Shows every node of the cluster, how many more failures it tolerates, and the state of an upgrade. Explains how to fix problems. The exit code is 1 if the cluster has a problem. ' +
-      'Also names silent, failed, unready and rejecting consumers, which do not change the exit code. ' +
+      'Also names silent, failed, unready and rejecting instances, which do not change the exit code. ' +
       'Cells are empty if the node does not respond, or if your credentials lack the admin role.')
     .option('--json', 'Print JSON')
     .action(run)
@@ -40,14 +41,15 @@ async function run ({ url, json }: NodeOptions): Promise<void> {
   const { clusterVersion, upgrade } = findUpgrade(cluster, nodes)
   // A removed node hears from no consumer.
   const list = nodes.some(({ state }) => state === notMember) ? null : await consumersOf(call)
-  const consumers = list && { counts: list.counts, faults: findConsumerFaults(list) }
+  const noun = json ? 'consumer' : instanceNoun(stderr)
+  const consumers = list && { counts: list.counts, faults: findConsumerFaults(list, noun) }
   if (json) printJson({ leader: cluster.leader, nodes, faults, faultTolerance, clusterVersion, upgrade, consumers })
   else {
     print(cluster.leader, nodes, faults)
     // Scripts use the rows and the exit code to decide whether the cluster works.
     for (const { problem, solution } of consumers?.faults ?? []) stderr.write(`\n${escapeLine(problem)}\n${solution}\n`)
     if (stdout.isTTY && faults.length === 0 && (consumers?.faults.length ?? 0) === 0) {
-      stdout.write(`\n${styled('green', 'No problems found.')}${consumers === null ? ' The consumers were not checked.' : ''}\n`)
+      stdout.write(`\n${styled('green', 'No problems found.')}${consumers === null ? ' The instances were not checked.' : ''}\n`)
     }
     if (faultTolerance !== null) printTolerance(faultTolerance, faults)
     // An upgrade is not a problem, so scripts get the same rows and exit code during an upgrade.

@@ -42,7 +42,7 @@ export function report (prepared: Prepared, result: Import | null, options: Repo
     return planJson(plan, reach, { tenant: folder.top, dryRun, ...result, ...others.length > 0 && { pending: others } })
   }
   const description = options.format === 'markdown'
-    ? planMarkdown(plan, reach, [...others, ...stagingLines(result?.staging)], warnings)
+    ? planMarkdown(plan, reach, [...others, ...stagingLines(process.stdout, result?.staging)], warnings)
     : planText(plan, reach) + linesOf(others)
   const skipped = result?.skippedChecks ?? []
   const note = skipped.length === 0 ? '' : `Not checked, because you cannot make this write: ${skipped.join(', ')}.\n`

@@ -66,7 +66,7 @@ Examples:
     .argument('[tenant]', 'Name of a tenant. Includes its child tenants.')
     .option('--all', 'Also list the proposals that have ended')
     .action(list)
-  add('show', 'Show the changes of a proposal, the effective values, warnings and checks, and the tenants and consumers that it reaches').action(show)
+  add('show', 'Show the changes of a proposal, the effective values, warnings and checks, and the tenants and instances that it reaches').action(show)
   addWaitOptions(add('approve', 'Show the proposal of another person, then apply it or start its rollout'))
     .option('--plan <plan>', 'Approve only if the proposal has this plan, as printed by show. Does not ask for confirmation.')
     .option('--yes', 'Do not ask for confirmation')

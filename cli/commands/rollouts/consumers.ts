@@ -5,6 +5,7 @@ import { kindOf, labelOf, triedRolloutsOf } from '../../../presentation/workload
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { openCall } from '../../api/call.ts'
 import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
+import { instanceNoun } from '../../terminal/instance-noun.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { ageText } from '../../terminal/time.ts'
@@ -33,11 +34,19 @@ Examples:
 async function run (tenant: string | undefined, { url, json }: NodeOptions): Promise<void> {
   const list = await listConsumers(await openCall(url), tenant, 'limit=100000')
   if (json) return printJson(list)
-  if (list.consumers.length === 0) stderr.write(`No running program reports${tenant === undefined ? '' : ' for this tenant'}. Replicas, sync and run report by default.\n`)
+  if (list.consumers.length === 0) printAbsence(tenant)
   else if (stdout.isTTY) printForPeople(list.consumers)
   else printForPrograms(list.consumers)
   const gaps = gapsOf(list)
-  if (gaps.length > 0) stderr.write(`Warning: consumers can be missing. ${gaps.join(' ')}\n`)
+  if (gaps.length > 0) stderr.write(`Warning: ${instanceNoun(stderr)}s can be missing. ${gaps.join(' ')}\n`)
+}
+
+/** A pipe keeps the sentences of release 0.4.0. */
+function printAbsence (tenant: string | undefined): void {
+  const scope = tenant === undefined ? '' : ' for this tenant'
+  stderr.write(stderr.isTTY
+    ? `No instance reports${scope}. The libraries, run, sync and the controller report by default.\n`
+    : `No program has reported${scope}. Replicas, sync and run report by default.\n`)
 }
 
 function printForPeople (all: Consumer[]): void {

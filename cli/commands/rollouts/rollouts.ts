@@ -14,6 +14,7 @@ import { findReachedRollouts, readRoots, type Get } from '../../api/tenant-rollo
 import { durationOption } from '../../options/duration.ts'
 import { idArgument } from '../../options/arguments.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
+import { instanceNoun } from '../../terminal/instance-noun.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
@@ -30,8 +31,8 @@ import { readStartingLines } from '../../writes/starting-consumers.ts'
 const decisions = {
   pause: 'Stop the time of a rollout until you resume it. A failure still aborts it.',
   resume: 'Continue a rollout that a person or a restore has paused',
-  abort: 'End a rollout, and take its values back from all consumers',
-  finish: 'Apply a rollout to all consumers now, without its remaining stages',
+  abort: 'End a rollout, and take its values back from all instances',
+  finish: 'Apply a rollout to all instances now, without its remaining stages',
 }
 
 export default function rollouts (command: Command): void {
@@ -45,7 +46,7 @@ Examples:
   changewell rollouts abort "$id" -m 'Latency has doubled'
   changewell rollouts defaults acme/production 5%:10m,25%:30m`)
 
-  addNodeCommand(command, 'list', 'List the rollouts that have not ended, with their stage, its consumers and the time left', true)
+  addNodeCommand(command, 'list', 'List the rollouts that have not ended, with their stage, its instances and the time left', true)
     .argument('[tenant]', 'Name of a tenant. Includes its child tenants.')
     .option('--all', 'Also list the rollouts that have ended')
     .action(list)
@@ -96,7 +97,7 @@ async function list (tenant: string | undefined, { url, json, all }: NodeOptions
   const others = reaching.filter((other) => isRolling(other) && !found.some(({ id }) => id === other.id))
   const subject = roots === null ? 'No rollout' : 'No rollout that you can read'
   if (json) printJson({ rollouts: found })
-  else if (found.length > 0) printRows(['ID', 'STATE', 'TENANTS', 'STAGE', 'CONSUMERS', 'LEFT', 'NOTE'], found.map(rowOf))
+  else if (found.length > 0) printRows(['ID', 'STATE', 'TENANTS', 'STAGE', 'INSTANCES', 'LEFT', 'NOTE'], found.map(rowOf))
   else if (others.length === 0) stderr.write(all ? `${subject} has started.\n` : `${subject} is running. To list those that have ended, add --all.\n`)
   for (const other of others) {
     stderr.write(`A rollout of other tenants reaches ${escapeLine(other.tenant)}:\n${describeReachedRollout(other, other.tenant)}`)
@@ -144,16 +145,18 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
     const state = isStopped ? rollout.state : stage.state
     return [stage.ring, state, durationText(stage.seconds), left, stage.check ?? '', consumersText(stage)]
   })
+  const stageHeading = stages.some(({ percent }) => percent !== undefined) ? 'STAGE' : 'RING'
+  const countHeading = `${instanceNoun(stdout)}s`.toUpperCase()
   const starting = await readStartingLines(await openCall(url), rollout)
   stdout.write([
     table(factRows),
     describeChanges((await readProposal(url, id)).proposal),
-    table([[stages.some(({ percent }) => percent !== undefined) ? 'STAGE' : 'RING', 'STATE', 'TIME', 'LEFT', 'CHECK', 'CONSUMERS'], ...stageRows]),
+    table([[stageHeading, 'STATE', 'TIME', 'LEFT', 'CHECK', countHeading], ...stageRows]),
     ...programs.length === 0 ? [] : [programsTable(programs)],
     ...starting.length === 0 ? [] : [starting.map(({ line }) => `${line}\n`).join('')],
     table(events.map((event) => [timeText(event.timestamp), eventText(event)])),
   ].join('\n'))
-  if (gaps.length > 0) printWarning(`consumers can be missing. ${gaps.join(' ')}`)
+  if (gaps.length > 0) printWarning(`${instanceNoun(stderr)}s can be missing. ${gaps.join(' ')}`)
 }
 
 function progressText (rollout: ProposalSummary): string | undefined {

@@ -25,7 +25,7 @@ const apiAddress = Type.String({
 })
 
 export const role = Type.Union([Type.Literal('voter'), Type.Literal('replica')], {
-  description: 'A `voter` takes part in elections and commits. A `replica` has a full copy of the data and no vote.',
+  description: 'A `voter` takes part in elections and commits. A non-voter, with the role `replica`, has a full copy of the data.',
 })
 
 export const memberState = Type.Union([

@@ -13,14 +13,14 @@ import { example, report, reported, revision } from './report-schema.ts'
 import { verdictRoute } from './verdict.ts'
 
 const accepted = Type.Object({
-  reportSeconds: Type.Integer({ description: 'Report again after this time, and after each applied write. A consumer that misses three reports is silent.' }),
+  reportSeconds: Type.Integer({ description: 'Report again after this time, and after each applied write. An instance that misses three reports is silent.' }),
 }, { examples: [{ reportSeconds: 5 }] })
 
-const limit = Type.Optional(Type.Integer({ minimum: 0, maximum: 100_000, description: 'Maximum number of listed consumers. The default is 1000.', examples: [100] }))
+const limit = Type.Optional(Type.Integer({ minimum: 0, maximum: 100_000, description: 'Maximum number of listed instances. The default is 1000.', examples: [100] }))
 
 const listQuery = Type.Object({
-  descendants: Type.Optional(Type.Boolean({ description: 'Also lists the consumers of child tenants.', examples: [true] })),
-  since: Type.Optional(revision('Lists only consumers that the changes after this revision concern. Their state is then about these changes.')),
+  descendants: Type.Optional(Type.Boolean({ description: 'Also lists the instances of child tenants.', examples: [true] })),
+  since: Type.Optional(revision('Lists only instances that the changes after this revision concern. Their state is then about these changes.')),
   until: Type.Optional(revision('Ignores later changes. With `since`, selects one write.')),
   limit,
 }, { additionalProperties: false })
@@ -30,18 +30,18 @@ export const list = Type.Object({
     tenant: Type.String({ description: 'Name of the tenant.' }),
     tenantId: Type.Optional(Type.String({ description: 'Id of the tenant.' })),
     ...reported,
-    identity: Type.Optional(Type.String({ description: 'Identity of the consumer. Absent for anonymous callers.' })),
-    trials: Type.Optional(Type.Array(Type.Integer(), { description: 'Ids of the rollouts whose values the consumer runs with before their last write.' })),
-    state: Type.Enum([...consumerStates], { description: '`late` if the lag is above 0, `silent` if the consumer has missed three reports or has lost its stream, and `failed` if it has ended because of an error. With `since`, `rejected` means that the selected changes caused the rejection.' }),
-    lag: Type.Integer({ description: `Number of changes that concern the consumer, and that it has not applied. At most ${lagMax}, and 0 for a job or a spare.` }),
+    identity: Type.Optional(Type.String({ description: 'Identity of the instance. Absent for anonymous callers.' })),
+    trials: Type.Optional(Type.Array(Type.Integer(), { description: 'Ids of the rollouts whose values the instance runs with before their last write.' })),
+    state: Type.Enum([...consumerStates], { description: '`late` if the lag is above 0, `silent` if the instance has missed three reports or has lost its stream, and `failed` if it has ended because of an error. With `since`, `rejected` means that the selected changes caused the rejection.' }),
+    lag: Type.Integer({ description: `Number of changes that concern the instance, and that it has not applied. At most ${lagMax}, and 0 for a job or an extra pod.` }),
     lagSeconds: Type.Integer({ description: 'Age of the oldest of these changes.' }),
     reportedAt: Type.String({ format: 'date-time', description: 'Time of the last report.' }),
     ageSeconds: Type.Optional(Type.Number({ description: 'Age of the last report.' })),
-    silentSeconds: Type.Optional(Type.Number({ description: 'Time since the consumer has fallen silent. Absent with `revoked`.' })),
-    revoked: Type.Optional(Type.Boolean({ description: 'True if the consumer is silent because its credentials can no longer read the tenant.' })),
+    silentSeconds: Type.Optional(Type.Number({ description: 'Time since the instance has fallen silent. Absent with `revoked`.' })),
+    revoked: Type.Optional(Type.Boolean({ description: 'True if the instance is silent because its credentials can no longer read the tenant.' })),
     causedByWrite: Type.Optional(Type.Boolean({ description: 'Only with `since`: true if the selected changes caused the rejection or the failure.' })),
-    replaced: Type.Optional(Type.Boolean({ description: 'Only with `since`: true if the consumer has applied later changes, and a value of the selected changes has been replaced. It may never have used this value.' })),
-  }), { description: 'Sorted in the order of `conditions`, with problems first, and then by name. Omits idle spares. With `since` or `until`, omits all spares, and the jobs that run with earlier values.' }),
+    replaced: Type.Optional(Type.Boolean({ description: 'Only with `since`: true if the instance has applied later changes, and a value of the selected changes has been replaced. It may never have used this value.' })),
+  }), { description: 'Sorted in the order of `conditions`, with problems first, and then by name. Omits idle extra pods. With `since` or `until`, omits all extra pods, and the jobs that run with earlier values.' }),
   counts: Type.Object({
     rejected: Type.Integer(),
     late: Type.Integer(),
@@ -49,7 +49,7 @@ export const list = Type.Object({
     current: Type.Integer(),
     failed: Type.Integer(),
   }, {
-    description: 'Number of consumers in each state, including those beyond `limit`.',
+    description: 'Number of instances in each state, including those beyond `limit`.',
   }),
   conditions: Type.Optional(Type.Object({
     failed: Type.Integer(),
@@ -60,13 +60,13 @@ export const list = Type.Object({
     starting: Type.Integer(),
     current: Type.Integer(),
   }, {
-    description: 'Like `counts`, but a late or current consumer whose probe does not pass counts as `unready` or `starting` instead. Nodes up to 0.4.0 omit this field.',
+    description: 'Like `counts`, but a late or current instance whose probe does not pass counts as `unready` or `starting` instead. Nodes up to 0.4.0 omit this field.',
   })),
-  unreachable: Type.Array(Type.String(), { description: 'Nodes that did not respond, while consumers of theirs have not appeared at another node.' }),
-  restarted: Type.Optional(Type.Array(Type.String(), { description: 'Nodes that have just restarted, while consumers of theirs have not returned.' })),
+  unreachable: Type.Array(Type.String(), { description: 'Nodes that did not respond, while instances of theirs have not appeared at another node.' }),
+  restarted: Type.Optional(Type.Array(Type.String(), { description: 'Nodes that have just restarted, while instances of theirs have not returned.' })),
   busy: Type.Optional(Type.Array(Type.String(), { description: 'Always empty since release 0.4.0.' })),
   full: Type.Optional(Type.Array(Type.String(), { description: 'Nodes that had no room for a report.' })),
-  incompleteSeconds: Type.Integer({ description: 'Above 0 if nodes have restarted or are full: the time until their consumers have reported again.' }),
+  incompleteSeconds: Type.Integer({ description: 'Above 0 if nodes have restarted or are full: the time until their instances have reported again.' }),
 }, {
   examples: [{
     consumers: [{ tenant: 'acme', ...example, inherit: false, state: 'current', lag: 0, lagSeconds: 0, reportedAt: '2026-11-23T21:45:10.057Z' }],
@@ -114,7 +114,7 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
     config: { role: 'read', tenant: 'path' },
     schema: {
       operationId: 'listConsumers',
-      summary: 'List consumers',
+      summary: 'List instances',
       description: 'Asks all nodes which programs read the tenant, and which revision each of them has applied.',
       tags: ['changes'],
       params: tenantParams(),
@@ -134,8 +134,8 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
     config: { role: 'read', tenant: 'visible' },
     schema: {
       operationId: 'listAllConsumers',
-      summary: 'List the consumers of all tenants',
-      description: 'Lists the consumers of all tenants that the caller can read.',
+      summary: 'List the instances of all tenants',
+      description: 'Lists the instances of all tenants that the caller can read.',
       tags: ['changes'],
       querystring: Type.Object({ limit }, { additionalProperties: false }),
       response: { 200: list, ...problems },

@@ -15,17 +15,17 @@ const trial = (description: string) => Type.Optional(Type.String({
 
 export const reported = {
   name: label(1, 'checkout', 'Name of the program.'),
-  instance: Type.Optional(label(0, 'web-1', 'Distinguishes the processes of one program, such as a host name.')),
-  revision: revision('The consumer has applied all changes up to this revision.'),
+  instance: Type.Optional(label(0, 'web-1', 'Distinguishes the instances of one program, such as a host name.')),
+  revision: revision('The instance has applied all changes up to this revision.'),
   collections: Type.Optional(Type.Array(Type.String({ minLength: 1, maxLength: collectionBytesMax, examples: ['config'] }), {
-    maxItems: 32, description: 'The collections that the consumer reads. The default is all collections of the tenant.',
+    maxItems: 32, description: 'The collections that the instance reads. The default is all collections of the tenant.',
   })),
-  inherit: Type.Optional(Type.Boolean({ description: 'True if the consumer also reads inherited values.' })),
+  inherit: Type.Optional(Type.Boolean({ description: 'True if the instance also reads inherited values.' })),
   rejected: Type.Optional(Type.Object({
-    revision: revision('The revision that the consumer did not apply.'),
+    revision: revision('The revision that the instance did not apply.'),
     reason: Type.String({ maxLength: 1000, description: 'Explains the rejection to people.', examples: ['Unknown directive'] }),
     trial: trial('The id of the trial in the rejected state.'),
-  }, { additionalProperties: false, description: 'Set until the consumer has applied a later revision.' })),
+  }, { additionalProperties: false, description: 'Set until the instance has applied a later revision.' })),
   readiness,
   job,
   workload,
@@ -40,7 +40,7 @@ export const report = Type.Object({
   intervalSeconds: Type.Optional(Type.Integer({
     minimum: 1, maximum: 86_400, description: 'Time until the next report, for a program that does not follow `reportSeconds`.', examples: [60],
   })),
-  stopped: Type.Optional(Type.Boolean({ description: 'True removes the consumer from the list.' })),
+  stopped: Type.Optional(Type.Boolean({ description: 'True removes the instance from the list.' })),
   failed: Type.Optional(Type.Boolean({ description: 'True if the program has ended because of an error. It stays in the list. Requires `rejected`, with the revision that the program used.' })),
-  endedBy: Type.Optional(Type.Enum([...endCauses], { description: 'With `stopped` or `failed`: `request` if the process was asked to stop, and `program` if it has ended by itself after a good start. Such a failure counts as a crash, and not as a rejection.', examples: ['request'] })),
+  endedBy: Type.Optional(Type.Enum([...endCauses], { description: 'With `stopped` or `failed`: `request` if the instance was asked to stop, and `program` if it has ended by itself after a good start. Such a failure counts as a crash, and not as a rejection.', examples: ['request'] })),
 }, { additionalProperties: false, examples: [example] })

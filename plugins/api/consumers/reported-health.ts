@@ -11,7 +11,7 @@ export const readiness = Type.Optional(Type.Object({
     maxLength: 1000, description: 'The last failure of the probe.', examples: ['status 500'],
   })),
   blocked: Type.Optional(Type.Boolean({
-    description: 'Only with `starting`: true if the process cannot start, and the values are not the cause. A rollout then pauses.',
+    description: 'Only with `starting`: true if the instance cannot start, and the values are not the cause. A rollout then pauses.',
   })),
 }, {
   additionalProperties: false,
@@ -19,7 +19,7 @@ export const readiness = Type.Optional(Type.Object({
 }))
 
 export const job = Type.Optional(Type.Boolean({
-  description: 'True if the process does its work and ends. No rollout picks it, and no write waits for it.',
+  description: 'True if the instance does its work and ends. No rollout picks it, and no write waits for it.',
 }))
 
 export const workload = Type.Optional(Type.Boolean({

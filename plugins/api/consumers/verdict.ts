@@ -23,17 +23,17 @@ const habits = Type.Array(Type.Object({
   unwell: Type.Integer({ minimum: 0, examples: [0] }),
 }, { additionalProperties: false }), {
   maxItems: habitsMax,
-  description: 'How the programs ended before the write. Send the value of the last response with the next request, because nodes forget old processes.',
+  description: 'How the programs ended before the write. Send the value of the last response with the next request, because nodes forget old instances.',
 })
 
 const body = Type.Object({
   tenants: Type.Array(Type.String({ minLength: 1, examples: ['acme'] }), {
     minItems: 1, maxItems: 10_000, description: 'Names or ids of the changed tenants. Their descendants are included.',
   }),
-  since: integer('The revision before the write. At most `until`. If they are equal, the consumers must have all changes so far.'),
+  since: integer('The revision before the write. At most `until`. If they are equal, the instances must have all changes so far.'),
   until: integer('The last revision of the write.'),
-  collection: Type.Optional(Type.String({ minLength: 1, maxLength: collectionBytesMax, description: 'Ignores consumers that do not read this collection.' })),
-  bakeSeconds: seconds('Time for which the consumers must run with the values. The default is 0. Requires `watchedSeconds`.'),
+  collection: Type.Optional(Type.String({ minLength: 1, maxLength: collectionBytesMax, description: 'Ignores instances that do not read this collection.' })),
+  bakeSeconds: seconds('Time for which the instances must run with the values. The default is 0. Requires `watchedSeconds`.'),
   watchedSeconds: seconds('Time since the first good verdict without `bakeSeconds`.'),
   waitedSeconds: seconds('Time since your first request. It replaces the age of a write that is not in the history.'),
   minConsumers: Type.Optional(integer('The verdict is good only if this many instances run with the values.')),
@@ -61,8 +61,8 @@ const verdict = Type.Object({
   suspects: findings('The instances behind `cause`.'),
   ended: findings('The instances that have ended since the write.'),
   ignored: findings('The instances that do not count, because another problem is known.'),
-  gaps: Type.Array(Type.String(), { description: 'One sentence for each reason why unknown consumers can exist.' }),
-  isReturning: Type.Boolean({ description: 'True while consumers reconnect after the loss of a node or proxy. Let your deadline wait.' }),
+  gaps: Type.Array(Type.String(), { description: 'One sentence for each reason why unknown instances can exist.' }),
+  isReturning: Type.Boolean({ description: 'True while instances reconnect after the loss of a node or proxy. Let your deadline wait.' }),
   keepsWrite: Type.Boolean({ description: 'True if an undo would restore values that are known to be bad, or would not help.' }),
   habits,
 }, {
@@ -96,7 +96,7 @@ export function verdictRoute (instance: FastifyInstance): void {
     schema: {
       operationId: 'judgeWrite',
       summary: 'Judge a write',
-      description: 'Asks all nodes whether the consumers of a write run well with its values. Changes nothing. Requires the role `read` on the tenants.',
+      description: 'Asks all nodes whether the instances of a write run well with its values. Changes nothing. Requires the role `read` on the tenants.',
       tags: ['changes'],
       body,
       response: { 200: verdict, ...problems },

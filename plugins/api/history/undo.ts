@@ -56,9 +56,9 @@ export const undone = Type.Object({
       description: '`value`: readers of the tenant, or of a new child, would get another value of the key than just before the write. ' +
         '`later-key`: the end of sharing would hide a key that was written later. ' +
         '`inheritance`: a restored tenant would inherit other values. ' +
-        '`in-use`: a tenant or collection that the undo deletes or renames has later changes, later inherited values, recipients or consumers. ' +
+        '`in-use`: a tenant or collection that the undo deletes or renames has later changes, later inherited values, recipients or instances. ' +
         '`redo`: the write has taken back a proposal or a rollout. ' +
-        '`unknown`: the values are too many to compare, their history is trimmed, or the consumers are not known.',
+        '`unknown`: the values are too many to compare, their history is trimmed, or the instances are not known.',
     }),
     tenant: Type.Optional(plannedChange.tenant),
     collection: plannedChange.collection,

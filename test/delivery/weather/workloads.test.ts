@@ -130,7 +130,7 @@ for (const event of ['stage-started', 'stage-confirmed']) {
     await scene.event(event)
     scene.web.isBlocked = true
     await scene.event('paused')
-    t.equal(scene.reasonOf('paused'), 'no confirmation from web0 (web0-spare) in acme: is waiting: no quota')
+    t.equal(scene.reasonOf('paused'), 'no confirmation from web0 (web0-spare) in acme: is blocked: no quota')
     scene.web.isBlocked = false
     t.equal(await scene.result(), 'good')
   })
@@ -141,7 +141,7 @@ test('aborts at the deadline if a spare stays blocked', async (t) => {
   web.isBlocked = true
   await rollouts.start(stages)
   t.equal(await result(), 'aborted')
-  t.match(reasonOf('aborted'), /^no progress for 10 minutes: .* is waiting: no quota$/)
+  t.match(reasonOf('aborted'), /^no progress for 10 minutes: .* is blocked: no quota$/)
 })
 
 test('undoes a write with which a long update fails', async (t) => {

@@ -64,7 +64,7 @@ export function introduction (url: string): string {
   return `
 Console: ${url}/
 
-All data is an example. ${instances.length} real processes run these services: ${Object.keys(services).join(', ')}.
+All data is an example. ${instances.length} real instances run these services: ${Object.keys(services).join(', ')}.
 They inherit their time zone and currency from ${production}, and a few of them try each change first.
 
 Make a mistake:
