@@ -1,4 +1,5 @@
 /* The stored part of a rollout, which is a proposal with stages. Its rules are in model/rollout. */
+import type { Exposure } from './exposure.ts'
 import type { Trial } from './trial.ts'
 import type { Habit, Verdict } from './verdict/types.ts'
 
@@ -62,6 +63,8 @@ export interface Rollout {
    * leader removes its places in waves. A rollout never has both fields.
    */
   withdrawal?: Trial
+  /** Since cluster version 5, after an abort. */
+  exposure?: Exposure
   /** Set after the values were withdrawn for a second attempt. */
   retry?: Retry
   /** The end of that watch. */

@@ -1,11 +1,12 @@
 /* Reads the rollouts that reach a tenant. Unlike `/rollouts`, this needs no role on their other tenants. */
 import { parentOf } from '../../model/names.ts'
 import { patternCovers } from '../../model/tenant-pattern.ts'
+import {
+  inTenant, mergeParts, type ReachedRollout, type RolloutPart,
+} from '../../presentation/reached-rollout.ts'
 import type { Caller, TenantPage, TenantRollouts } from '../../presentation/responses.ts'
 import { nullIfRefused } from './call.ts'
 import { tenantPath } from './paths.ts'
-
-export type ReachedRollout = TenantRollouts['rollouts'][number]
 
 /** Returns the body of a GET request. */
 export type Get = <Body>(path: string) => Promise<Body>
@@ -15,8 +16,8 @@ const rootsMax = 20
 
 export async function readTenantRollouts (
   get: Get, tenant: string, parameters: Record<string, string>
-): Promise<ReachedRollout[]> {
-  const found: ReachedRollout[] = []
+): Promise<RolloutPart[]> {
+  const found: RolloutPart[] = []
   for (const query = new URLSearchParams(parameters); ;) {
     const { rollouts, next } = await get<TenantRollouts>(`${tenantPath(tenant)}/rollouts?${query}`)
     found.push(...rollouts)
@@ -25,17 +26,16 @@ export async function readTenantRollouts (
   }
 }
 
-/** Returns each rollout with the first tenant that it reaches. Omits the tenants for which the node refuses. */
+/** Returns the rollouts that reach some tenants. Omits the tenants for which the node refuses. */
 export async function findReachedRollouts (
   get: Get, tenants: string[], parameters: Record<string, string>
-): Promise<Array<ReachedRollout & { tenant: string }>> {
-  const byId = new Map<number, ReachedRollout & { tenant: string }>()
+): Promise<ReachedRollout[]> {
+  const found: ReachedRollout[] = []
   for (const tenant of tenants) {
-    for (const rollout of await readTenantRollouts(get, tenant, parameters).catch(nullIfRefused) ?? []) {
-      if (!byId.has(rollout.id)) byId.set(rollout.id, { ...rollout, tenant })
-    }
+    const parts = await readTenantRollouts(get, tenant, parameters).catch(nullIfRefused) ?? []
+    found.push(...parts.map((part) => inTenant(part, tenant)))
   }
-  return [...byId.values()]
+  return mergeParts(found)
 }
 
 /** Returns the first of the highest tenants that the caller can read, or null if it reads all tenants. */

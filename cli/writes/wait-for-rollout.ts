@@ -1,5 +1,6 @@
 import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { exposureText } from '../../presentation/caught.ts'
 import type { ProposalSummary, RolloutDetails } from '../../presentation/responses.ts'
 import {
   countsText, isInWaves, statusCountsOf, returningText,
@@ -155,12 +156,13 @@ class Progress {
 
   /** @param starting the consumers that the watch of the last write waits for */
   show (rollout: RolloutDetails, starting: ProblemLine[]): void {
-    const { state, isWatched, returning } = rollout
+    const { state, isWatched, returning, exposure } = rollout
     this.#isFailing = false
     this.#showEvents(rollout)
     this.#showSkipped(rollout)
     if (state === 'open') this.#showStatus(state, 'waiting for an approval')
     else if (returning !== undefined) this.#showStatus(`${returning}`, returningText(returning))
+    else if (exposure !== undefined) this.#showStatus(state, exposureText(exposure))
     else if (isWatched) this.#showStatus(state, 'watching the last write')
     else if (state === 'running') this.#showRunning(rollout)
     if (state === 'running') this.#showProbeProblems(rollout)

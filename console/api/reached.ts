@@ -1,4 +1,5 @@
 /** Reads what has reached the tenants of a caller from tenants that it cannot read. */
+import { inTenant, mergeParts, type ReachedRollout } from '../../presentation/reached-rollout.ts'
 import type { Caller, TenantHistory, TenantPage, TenantRollouts } from '../../presentation/responses.ts'
 import { ApiError, get, url } from './call.ts'
 import { canRead } from './caller.ts'
@@ -6,7 +7,7 @@ import { callExact } from './exact.ts'
 import { withLargePage } from './tenants.ts'
 
 export type PastChange = TenantHistory<string>['changes'][number]
-export type ReachedRollout = TenantRollouts['rollouts'][number] & { tenant: string }
+export type { ReachedRollout }
 
 /** Each of these tenants needs its own requests. */
 export const rootsMax = 20
@@ -40,21 +41,21 @@ export async function readReached (
   return { changes, hasMore: true }
 }
 
-/** Returns the rollouts that reach some tenants, each with the first of these tenants. */
+/** Returns the rollouts that reach some tenants, newest first. */
 export async function readReachedRollouts (
   tenants: string[], parameters: Record<string, string>, signal: AbortSignal
 ): Promise<ReachedRollout[]> {
-  const byId = new Map<number, ReachedRollout>()
+  const parts: ReachedRollout[] = []
   for (const tenant of tenants.slice(0, rootsMax)) {
     const query = new URLSearchParams(parameters)
     for (let pages = 0; pages < pagesMax; pages++) {
       const page = await get<TenantRollouts>(`${url`tenants/${tenant}/rollouts`}?${query}`, signal).catch(nullIfMissing)
-      for (const rollout of page?.rollouts ?? []) byId.set(rollout.id, byId.get(rollout.id) ?? { ...rollout, tenant })
+      for (const part of page?.rollouts ?? []) parts.push(inTenant(part, tenant))
       if (page?.next == null) break
       query.set('before', String(page.next))
     }
   }
-  return [...byId.values()].sort((a, b) => b.id - a.id)
+  return mergeParts(parts).sort((a, b) => b.id - a.id)
 }
 
 /** A role can name a tenant that does not exist. */

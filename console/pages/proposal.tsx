@@ -9,6 +9,7 @@ import { Failure } from '../parts/notice.tsx'
 import { badgeOf, extentText, titleOf } from '../parts/proposal-list.tsx'
 import { ReachedPart } from '../parts/reached-rollout.tsx'
 import { link } from '../parts/route.ts'
+import { Canaries } from './proposal/canaries.tsx'
 import { Decision } from './proposal/decision.tsx'
 import { Deliveries, useProposalDeliveries, withVerdict } from './proposal/deliveries.tsx'
 import { Differences } from './proposal/differences.tsx'
@@ -54,12 +55,13 @@ function Review ({ stored, error, reload }: { stored: Proposal, error: Error | u
       <h1>{titleOf(proposal)} <span class='muted'>#{id}</span></h1>
       <p class='byline'>
         <span class={`pill ${tone}`}>{label}</span>{' '}
-        <b>{authorText(author, proposal) ?? 'An anonymous caller'}</b> {needsApproval ? 'proposed' : 'staged'} {extentText(proposal)}
+        <b>{authorText(author, proposal) ?? 'An anonymous caller'}</b> {needsApproval ? 'proposed' : 'started a rollout of'} {extentText(proposal)}
         {' · '}<Moment time={createdAt} /><Commit of={proposal} hasLink />
       </p>
       <Failure error={error} />
       <Decision proposal={proposal} effects={effects} onChange={reload} />
       {deliveries.tenants.length > 0 && <Deliveries {...deliveries} revision={proposal.revision!} />}
+      {proposal.exposure !== undefined && <Canaries exposure={proposal.exposure} />}
       {hasStarted && stages}
       {programs.length > 0 && <Programs programs={programs} />}
       <div class='columns'>

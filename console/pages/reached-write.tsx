@@ -2,7 +2,7 @@ import { authorText } from '../../presentation/author-text.ts'
 import { useCaller } from '../api/caller.ts'
 import { placeWithSource } from '../api/change.ts'
 import { useLoaded } from '../api/load.ts'
-import { readReached, readRoots, rootsMax } from '../api/reached.ts'
+import { readReached, readRoots, rootsMax, type PastChange } from '../api/reached.ts'
 import { Approval, Bypass, hasOrigin } from '../parts/approval.tsx'
 import { Difference } from '../parts/difference.tsx'
 import { Failure } from '../parts/notice.tsx'
@@ -18,31 +18,39 @@ const shownMax = 100
  */
 export function ReachedWrite ({ revision, tenant }: { revision: string, tenant: string | null }) {
   const caller = useCaller()
-  const { value: found, error } = useLoaded(async (signal) => {
+  const { value: parts, error } = useLoaded(async (signal) => {
+    const reached = []
     for (const name of tenant === null ? (await readRoots(caller, signal)).slice(0, rootsMax) : [tenant]) {
       const part = await readReached(name, { write: revision }, shownMax, signal)
-      if (part.changes.length > 0) return { ...part, name }
+      if (part.changes.length > 0) reached.push({ ...part, name })
     }
-    return null
+    return reached
   }, [tenant])
-  if (found === undefined) return <Failure error={error} />
+  if (parts === undefined) return <Failure error={error} />
   const head = <><p class='path'><a href={link(['changes'])}>Changes</a></p><h1>Revision {revision}</h1></>
-  if (found === null) return <>{head}<p class='panel empty'>The history shows no effect of this write on your tenants.</p></>
-  const { changes, name, hasMore } = found
-  const last = changes[0]!
+  const changes = parts.flatMap((part) => part.changes)
+  const [last] = changes
+  if (last === undefined) return <>{head}<p class='panel empty'>The history shows no effect of this write on your tenants.</p></>
   const messages = [...new Set(changes.flatMap(({ message }) => message ?? []))]
   return (
     <div class='review'>
       {head}
       <dl class='facts'>
-        <dt>Reached</dt><dd><a href={link(['changes'], { tenant: name })}>{name}</a></dd>
         <dt>Time</dt><dd>{timeText(last.timestamp)}</dd>
         {last.author != null && <><dt>Author</dt><dd>{authorText(last.author, last)}</dd></>}
         {hasOrigin(last) && <><dt>Origin</dt><dd><Approval change={last} hasLink /></dd></>}
         {messages.length > 0 && <><dt>Message</dt><dd>{messages.join(' · ')}</dd></>}
       </dl>
       <Bypass change={last} />
-      <h2>Changes that reached {name}</h2>
+      {parts.map((part) => <Part key={part.name} {...part} />)}
+    </div>
+  )
+}
+
+function Part ({ name, changes, hasMore }: { name: string, changes: PastChange[], hasMore: boolean }) {
+  return (
+    <>
+      <h2>Changes that reached <a href={link(['changes'], { tenant: name })}>{name}</a></h2>
       <div class='panel card'>
         {changes.toReversed().map((change) => (
           <Difference
@@ -52,6 +60,6 @@ export function ReachedWrite ({ revision, tenant }: { revision: string, tenant: 
         ))}
       </div>
       {hasMore && <p class='muted'>The write can have more changes. To list all, run changewell history with --since.</p>}
-    </div>
+    </>
   )
 }

@@ -1,6 +1,7 @@
 import { countText, numberText } from '../../lib/amounts.ts'
 import type { ProposalSummary } from '../../presentation/responses.ts'
 import { authorText } from '../../presentation/author-text.ts'
+import { causeText, culpritOf, exposureText, isCaught } from '../../presentation/caught.ts'
 import { isRolling, type Proposal } from '../api/proposals.ts'
 import { approverText } from './approval.tsx'
 import { Commit } from './commit.tsx'
@@ -22,14 +23,16 @@ const tones: Record<ProposalSummary['state'], string> = {
   paused: 'tone-warning',
   applied: 'tone-neutral',
   rejected: 'tone-bad',
-  aborted: 'tone-bad',
+  aborted: 'tone-warning',
   undone: 'tone-neutral',
   withdrawn: 'tone-neutral',
   expired: 'tone-neutral',
 }
 
 /** Only the present verdict makes an applied proposal green: its instances can fail at any time after the write. */
-export function badgeOf ({ state, isWatched, verdict, isRunning }: ProposalSummary & Pick<Proposal, 'isRunning'>): Badge {
+export function badgeOf (proposal: ProposalSummary & Pick<Proposal, 'isRunning'>): Badge {
+  const { state, isWatched, verdict, isRunning } = proposal
+  if (isCaught(proposal)) return { label: 'caught', tone: 'tone-good' }
   if (isWatched === true) return { label: 'watching', tone: 'tone-active' }
   if (verdict?.result === 'bad') return { label: state === 'applied' ? 'harmful' : state, tone: 'tone-bad' }
   if (state === 'applied' && verdict?.result === 'unknown') return { label: 'unconfirmed', tone: 'tone-warning' }
@@ -61,9 +64,9 @@ export function ProposalList ({ label, proposals }: ListProps) {
 }
 
 function Row ({ proposal }: { proposal: ProposalSummary }) {
-  const { id, state, needsApproval, author, approver, reason, updatedAt } = proposal
+  const { id, needsApproval, author, approver, updatedAt } = proposal
   const { label, tone } = badgeOf(proposal)
-  const note = state === 'running' ? progressText(proposal) : reason
+  const note = noteOf(proposal)
   return (
     <a class='proposal-row' href={link([needsApproval && !isRolling(proposal) ? 'proposals' : 'rollouts', String(id)])}>
       <span class={`pill ${tone}`}>{label}</span>
@@ -79,6 +82,13 @@ function Row ({ proposal }: { proposal: ProposalSummary }) {
       <Moment time={updatedAt} />
     </a>
   )
+}
+
+function noteOf (proposal: ProposalSummary): string | undefined {
+  const { state, reason, exposure } = proposal
+  if (state === 'running') return progressText(proposal)
+  const culprit = culpritOf(proposal, exposure?.canaries)
+  return culprit === undefined ? reason : `${causeText(culprit)} ${exposureText(exposure!)}`
 }
 
 export function titleOf ({ message, needsApproval }: ProposalSummary): string {

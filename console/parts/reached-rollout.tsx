@@ -1,25 +1,29 @@
+import { isCaught } from '../../presentation/caught.ts'
 import { ApiError } from '../api/call.ts'
 import { useCaller } from '../api/caller.ts'
 import { useLoaded } from '../api/load.ts'
 import { readReachedRollouts, readRoots, type ReachedRollout } from '../api/reached.ts'
+import { Cause } from './cause.tsx'
 import { Commit } from './commit.tsx'
 import { Moment } from './moment.tsx'
 import { Failure } from './notice.tsx'
 import { link } from './route.ts'
 
-const tones: Partial<Record<ReachedRollout['state'], string>> = { running: 'active', paused: 'warning', aborted: 'bad' }
+const tones: Partial<Record<ReachedRollout['state'], string>> = { running: 'active', paused: 'warning', aborted: 'warning' }
 
 /** A rollout that also changes tenants which the caller cannot read. */
 export function ReachedRolloutCard ({ rollout }: { rollout: ReachedRollout }) {
-  const { id, state, author, message, updatedAt, tenant, keys, hasMoreKeys } = rollout
+  const { id, state, author, message, updatedAt, keys, hasMoreKeys, reason, canaries } = rollout
+  const [label, tone] = isCaught(rollout) ? ['caught', 'good'] : [state, tones[state] ?? 'neutral']
   return (
     <article class='panel card'>
       <div class='card-head'>
-        <h3><span class={`pill tone-${tones[state] ?? 'neutral'}`}>{state}</span> {message} <span class='muted'>#{id}</span></h3>
+        <h3><span class={`pill tone-${tone}`}>{label}</span> {message} <span class='muted'>#{id}</span></h3>
         <Moment time={updatedAt} />
         <small class='muted'>{author ?? 'anonymous'}<Commit of={rollout} hasLink /></small>
       </div>
-      {keys.map(({ collection, key, from }, at) => (
+      {reason !== undefined && <div class='card-foot'><Cause rollout={rollout} canaries={canaries} /></div>}
+      {keys.map(({ tenant, collection, key, from }, at) => (
         <div class='difference' key={at}>
           <span class='difference-head'>
             <code>{collection}{key !== undefined && ` › ${key}`}</code>{' '}

@@ -126,7 +126,7 @@ function obstacleOf (record: ProposalRecord, facts: LookFacts, { health }: Memor
     return pauseForGaps(gaps.length > 0 ? gaps : [reasonOf(late.verdict, record)])
   }
   if (late?.isEmpty) {
-    return pauseFor('empty-ring', `the ring ${labelOf(late.stage!)} no longer has a consumer`)
+    return pauseFor('empty-ring', `the ring ${labelOf(late.stage!)} no longer has an instance`)
   }
   const doubt = health?.doubt ?? null
   return doubt === null ? null : pauseFor('health-unknown', doubt)

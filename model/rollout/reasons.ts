@@ -15,7 +15,7 @@ export function pauseFor (pauseCause: PauseCause, reason: string): Pause {
 
 /** @param gaps sentences that say why consumers can be missing */
 export function pauseForGaps (gaps: string[]): Pause {
-  return pauseFor('incomplete-list', `the list of consumers is incomplete. ${gaps.join(' ')}`)
+  return pauseFor('incomplete-list', `the list of instances is incomplete. ${gaps.join(' ')}`)
 }
 
 export type Failure = Pick<NewEvent, 'errorCode' | 'failedTenant'> & { reason: string }
@@ -33,8 +33,8 @@ export function failureOf ({ suspects, summary }: Suspicion, { tenants }: Propos
   if (first === undefined) return { reason: summary }
   // The readers of a rollout have rights for the names at its start.
   const isReadable = tenants.some((tenant) => isWithin(first.tenant, tenant))
-  if (!isReadable) return { reason: 'a consumer in a renamed tenant: details are hidden' }
-  const more = suspects.count === 1 ? '' : ` and ${count(suspects.count - 1, 'other consumer')}`
+  if (!isReadable) return { reason: 'an instance in a renamed tenant: details are hidden' }
+  const more = suspects.count === 1 ? '' : ` and ${count(suspects.count - 1, 'other instance')}`
   return { reason: `${consumerName(first)}${more}: ${first.problem}`, failedTenant: first.tenant }
 }
 

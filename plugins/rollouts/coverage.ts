@@ -23,7 +23,7 @@ export function coverageOf (consumers: Consumer[], overrides: Overrides): Covera
   if (example === undefined) return { hasReader }
   const { tenant, collection, key } = example
   const cause = unread.length > 0
-    ? 'has no consumer'
+    ? 'has no instance'
     : `has its own value for ${JSON.stringify(key)}`
   const untested = count(unread.length + pinned.length, 'value')
   return { hasReader, gap: `${untested} not tested: ${tenant}/${collection} ${cause}` }

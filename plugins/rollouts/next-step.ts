@@ -46,7 +46,7 @@ export async function planNextStep (input: NextStepInput): Promise<NextStep> {
   }
 
   if (stages.every(isUnusedRingStage)) {
-    const reason = 'no ring has a consumer that would get the values, so nothing can be tested'
+    const reason = 'no ring has an instance that would get the values, so nothing can be tested'
     return { type: 'pause', pause: pauseFor('no-consumers', reason) }
   }
   const next = trial?.widenRest(input.hasReachedAll ? 'newcomers' : 'rest')

@@ -4,6 +4,7 @@ import { decide, idleLookMs } from '../../model/rollout/decide.ts'
 import type { Advance, LookFacts } from '../../model/rollout/facts.ts'
 import type { HealthLog } from '../../model/rollout/health-log.ts'
 import { firstLate, phaseOf, type Phase } from '../../model/rollout/phases.ts'
+import type { Failure } from '../../model/rollout/reasons.ts'
 import { Tracker } from '../../model/rollout/tracker.ts'
 import {
   transitionOf, transitionOfAdvance, transitionOfPlaces,
@@ -20,6 +21,7 @@ import type { TrialView } from '../trials/trial-view.ts'
 import { Audiences } from './audiences/audiences.ts'
 import type { Budget } from './budget.ts'
 import type { RolloutContext } from './context.ts'
+import { exposureOf } from './exposure.ts'
 import { freezeOf } from './frozen.ts'
 import { planNextStep } from './next-step.ts'
 import { waitsForOther, waitsForWithdrawal } from './overlap.ts'
@@ -163,10 +165,9 @@ export class RolloutRun {
     switch (action.type) {
       case 'wait':
         return
-      case 'abort': {
-        const writeOf = action.isAtOnce ? abortAtOnceWrite : abortWrite
-        return await this.#send(writeOf(record, action))
-      }
+      case 'abort':
+        if (action.isAtOnce) return await this.#abortAtOnce(action, observation)
+        return await this.#send(abortWrite(record, action))
       case 'start-wave':
         return await this.#startWave(action.advance, observation.view!)
       case 'advance':
@@ -174,6 +175,14 @@ export class RolloutRun {
       default:
         return await this.#step(transitionOf(action, record, tracker.stage.watch))
     }
+  }
+
+  /** No withdrawal follows that could count the instances. */
+  async #abortAtOnce (failure: Failure, { facts, view }: Observation): Promise<void> {
+    const record = this.#record
+    const exposure = facts.hasWithdrawals && view && exposureOf(record, view, facts.time)
+    const rollout = { ...record.rollout!, ...exposure && { exposure } }
+    await this.#send(abortAtOnceWrite({ ...record, rollout }, failure))
   }
 
   async #advance (observation: Observation): Promise<void> {

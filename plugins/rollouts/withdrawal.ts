@@ -9,6 +9,7 @@ import { canHideWrite } from '../trials/effects.ts'
 import type { TrialView } from '../trials/trial-view.ts'
 import type { Budget } from './budget.ts'
 import type { RolloutContext } from './context.ts'
+import { exposureOf, secondsSinceStart } from './exposure.ts'
 
 /** Most processes confirm at once, so the interval between two looks grows after each wave. */
 const lookMs = { min: 250, max: 2000 }
@@ -37,16 +38,25 @@ export class WithdrawalRun {
 
   /** @throws the error of a read or a write. A later call tries again. */
   async look (record: ProposalRecord): Promise<void> {
-    const { now, propose } = this.#context
+    const { now, time, propose } = this.#context
     this.#lookAt = now() + Math.min(lookMs.max, lookMs.min + (now() - this.#waveAt) / 8)
     const stored = record.rollout!.withdrawal!
-    const rest = await this.#mustEnd(record) ? undefined : await this.#nextWave(record)
-    const left = picksOf(rest).size
-    if (left > 0 && rest === stored) return
+    const view = await this.#mustEnd(record) ? null : await this.#viewOf(record)
+    const rest = view && this.#budget.fitReturn(record, view, duePicksOf(stored, view))
+    const left = picksOf(rest ?? undefined).size
+    const known = record.rollout!.exposure
+    // An abort does not wait for the other nodes, so the first look counts the instances.
+    const isUncounted = known === undefined && record.state === 'aborted' && view !== null
+    const counted = isUncounted ? exposureOf(record, view, time()) : undefined
+    const isUnchanged = left > 0 && rest === stored
+    if (isUnchanged && counted === undefined) return
+
     this.#waveAt = now()
     this.#lookAt = now() + lookMs.min
     const rollout = withoutPlaces(record.rollout!)
-    if (left > 0) rollout.withdrawal = { ...rest!, steps: stored.steps + 1 }
+    if (left > 0) rollout.withdrawal = isUnchanged ? stored : { ...rest!, steps: stored.steps + 1 }
+    const exposure = known ?? counted
+    if (exposure) rollout.exposure = { ...exposure, seconds: secondsSinceStart(stored, time()) }
     const transition = { state: record.state, rollout, term: this.#term }
     assertApplied(await propose(stepWrite(record, transition)))
   }
@@ -60,12 +70,9 @@ export class WithdrawalRun {
     return await canHideWrite(database, await readProposalContent(database.store, id))
   }
 
-  /** Returns the places that keep the values for now. */
-  async #nextWave (record: ProposalRecord): Promise<Trial> {
-    const trial = record.rollout!.withdrawal!
-    const rollout = { ...withoutPlaces(record.rollout!), trial }
-    const view = await this.#context.viewTrial({ ...record, rollout })
-    return this.#budget.fitReturn(record, view, duePicksOf(trial, view))
+  #viewOf (record: ProposalRecord): Promise<TrialView> {
+    const rollout = { ...withoutPlaces(record.rollout!), trial: record.rollout!.withdrawal! }
+    return this.#context.viewTrial({ ...record, rollout })
   }
 }
 

@@ -3,6 +3,7 @@ import { Problem } from '../../model/problem.ts'
 import {
   erasedText, isErasable, type ProposalContent, type ProposalRecord, type ProposedChange,
 } from '../../model/proposal-record.ts'
+import type { Rollout } from '../../model/rollout-record.ts'
 import type { ProposalEraseCommand } from '../../model/types.ts'
 import { proposalContentKey } from '../rows/proposals.ts'
 import type { AuditEvent } from './audit.ts'
@@ -47,7 +48,16 @@ function withoutTexts (record: ProposalRecord): ProposalRecord {
     ...message !== undefined && { message: erasedText },
     plan: erasedText,
     events: events.map((event) => event.reason === undefined ? event : { ...event, reason: erasedText }),
-    ...rollout?.outcome && { rollout: { ...rollout, outcome: { ...rollout.outcome, summary: erasedText } } },
+    ...rollout && { rollout: withoutReasons(rollout) },
+  }
+}
+
+function withoutReasons (rollout: Rollout): Rollout {
+  const { outcome, exposure } = rollout
+  return {
+    ...rollout,
+    ...outcome && { outcome: { ...outcome, summary: erasedText } },
+    ...exposure && { exposure: { ...exposure, canaries: exposure.canaries.map(({ reason, ...canary }) => canary) } },
   }
 }
 

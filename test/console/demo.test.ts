@@ -31,8 +31,8 @@ t.test('takes back the typos that the demo suggests, and delivers the good value
   t.match(story(), /1 has started.*"UTC" → "Europe\/Berln".*-\d +crashes: RangeError.*1 takes the change back/s)
   t.equal((await changewell('get', 'example/production/env', 'TIME_ZONE')).stdout, '"UTC"\n')
   const decision = page.getByRole('region', { name: 'Decision' })
-  await decision.getByText('The change was taken back').waitFor()
-  t.match(await decision.innerText(), /tried on some instances.*-\d\) in example\/production.*old values again/s)
+  await decision.getByText('1 of 6 instances had the change').waitFor()
+  t.match(await decision.innerText(), /^Caught before it was stored.*-\d in example\/production\S* (rejected|crashed with) the change.*RangeError/s)
 
   const [, currencyPage = '', currency = ''] = /crashes nothing.*Open (\S+).*Replace EUR with (\S+)/s.exec(instructions)!
   await page.goto(currencyPage)
@@ -42,7 +42,7 @@ t.test('takes back the typos that the demo suggests, and delivers the good value
   t.match(second, /with status 500.*2 takes the change back\n.*is not ready: status 500.*Invalid currency code/s)
   t.notMatch(second, 'crashes')
   t.equal((await changewell('get', 'example/production/env', 'CURRENCY')).stdout, '"EUR"\n')
-  await decision.getByText('is not ready: status 500').waitFor()
+  await decision.getByRole('status').getByText(/was not ready with the change\.status 500/).waitFor()
   await page.close()
 
   matches(t, await changewell('put', 'example/production/env', 'TIME_ZONE', '--text', good, '--wait', '60s'), { code: 0 })

@@ -1,6 +1,7 @@
 import { before, test } from 'tap'
 import { openReplica, type Replica } from '../../clients/node/src/index.ts'
 import { bearer, tokenOf } from '../auth/files.ts'
+import { Instance } from '../rollouts/fleet.ts'
 import { Gate } from '../rollouts/gate.ts'
 import { matches } from '../support/matches.ts'
 import { without } from '../support/requirements.ts'
@@ -10,13 +11,15 @@ import { dev, openServices, production, tenantPath } from './services.ts'
 
 before(addConsole)
 
+const staging = 'acme/shop/staging'
+
 test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
   const { url, page, request, click, open, field, chooseFile } = await openServices(t)
   const name = '<b>web</b>'
   const replicas: Replica[] = []
   t.teardown(() => Promise.all(replicas.map((replica) => replica.close())))
   const gate = new Gate()
-  const consumers = [...['a', 'b', 'c', 'd'].map((instance) => ({ tenant: dev, name, instance })), { tenant: production, name: 'mail', instance: 'a' }]
+  const consumers = [...['a', 'b', 'c', 'd'].map((letter) => ({ tenant: dev, name, instance: `<i>${letter}</i>` })), { tenant: production, name: 'mail', instance: 'a' }]
   for (const { tenant, ...consumer } of consumers) {
     const replica = await openReplica({ url, token: tokenOf('ann'), tenant, inherit: true, consumer })
     replicas.push(replica.on('change', gate.listener))
@@ -77,8 +80,9 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
     await page.setViewportSize({ width: 360, height: 800 })
     t.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), 'fits a phone')
     await page.setViewportSize({ width: 1280, height: 800 })
-    await instances.getByRole('button', { name }).click()
     const picked = consumers[replicas.findIndex((replica) => replica.collection('env').get('DEBUG') === undefined)]!.instance
+    t.strictSame(await instances.locator('.named-instance').allTextContents(), [`${picked} trying`], 'names the canary')
+    await instances.getByRole('button', { name }).click()
     t.strictSame(await page.getByRole('dialog').getByRole('row').nth(1).getByRole('cell').allTextContents(), [picked, ' trying'])
     await click('Close')
 
@@ -86,7 +90,7 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
     await open(dev)
     await page.getByRole('link', { name: `trial #${id}` }).click()
     await request('POST', `rollouts/${id}/abort`, {})
-    await page.getByText('The staged values are taken back.').waitFor()
+    await page.getByText('The change is taken back').waitFor()
     t.equal(await instances.count(), 0)
     await waitFor(() => replicas.every((replica) => replica.collection('env').has('DEBUG')), 'the old value')
   })
@@ -120,6 +124,37 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
     matches(t, (await states.allTextContents()).slice(0, 2), [/^(applied|watching|unconfirmed)$/, 'aborted'])
   })
 
+  await t.test('says what a caught mistake has spared, and shows all texts of its users as text', async (t) => {
+    const reason = '<img src=x onerror=alert(1)> is no time zone'
+    const options = { tenant: staging, name, token: tokenOf('ann'), onTrial: () => 'ignore' as const }
+    const fleet = await Promise.all([1, 2, 3].map((number) => Instance.start({ url }, { ...options, instance: `<u>${number}</u>:7:12345678` })))
+    t.teardown(() => { for (const instance of fleet) instance.kill() })
+    const changes = [{ tenant: staging, collection: 'env', type: 'collection-create' }, { tenant: staging, collection: 'env', key: 'ZONE', data: 'Berln' }]
+    const { id } = await request('POST', 'imports', { changes, message: '<s>Typo</s>', stages: [{ ring: '5%', seconds: 600 }] })
+    await waitFor(() => fleet.some(({ trial }) => trial !== null), 'the trial')
+    const canary = fleet.find(({ trial }) => trial !== null)!
+    canary.facts = { rejected: { revision: canary.revision, reason, trial: canary.trial!.id } }
+    await canary.report()
+
+    await page.goto(`${url}/#/rollouts/${id}`)
+    const decision = page.getByRole('region', { name: 'Decision' }).getByRole('status')
+    await decision.getByText('had the change').waitFor()
+    const label = canary.instance.replace(':12345678', '')
+    const cause = `${label} in ${staging} rejected the change.`
+    matches(t, await decision.locator('p, blockquote').allTextContents(), [
+      'Caught before it was stored', /^1 of 3 instances had the change, for \d+ seconds?\.$/, cause, reason,
+    ])
+    t.strictSame(await page.getByRole('region', { name: 'Canaries' }).getByRole('listitem').allTextContents(), [
+      ` ${label}${name} in ${staging}rejected the change`, ' 2 other instances never had it',
+    ])
+    t.equal(await page.locator('main .tone-bad, main :is(img, u, s)').count(), 0)
+    await checkAccessibility(t, page, 'caught mistake')
+
+    await page.goto(`${url}/#/proposals?all=true`)
+    await page.getByRole('link', { name: `caught <s>Typo</s> #${id}` }).getByText(cause).waitFor()
+    t.equal(await page.locator('main :is(img, u, s)').count(), 0)
+  })
+
   await t.test('counts the instances that still return after an abort', async (t) => {
     const changes = [{ tenant: dev, collection: 'env', key: 'RETURNS', data: 1 }]
     const { id } = await request('POST', 'imports', { changes, stages: [{ ring: '50%', seconds: 0 }, { ring: '51%', seconds: 600 }] })
@@ -128,8 +163,8 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
     await request('POST', `rollouts/${id}/abort`, {})
     await page.goto(`${url}/#/rollouts/${id}`)
     await page.getByText('The cluster is waiting for 2 instances to return to the earlier values.').waitFor()
-    t.equal(await page.getByText('are taken back').count(), 0)
+    t.equal(await page.getByText('is taken back').count(), 0)
     release()
-    await t.resolves(page.getByText('The staged values are taken back.').waitFor())
+    await t.resolves(page.getByText('The change is taken back').waitFor())
   })
 })

@@ -106,7 +106,7 @@ test('the verdict on a write', { skip: without('chromium') }, async (t) => {
   await t.test('shows that the cluster has undone a last write', async (t) => {
     const { previous, revision } = await watch(10)
     await report(production, previous, { rejected: { revision, reason: 'too many workers' } })
-    await decision.getByText(/Undone: web in .*too many workers/).waitFor()
+    await decision.getByText(/^Undoneweb in .*too many workers$/).waitFor()
     t.strictSame(await marks(), ['undone', 'undone', 'tone-bad'])
     t.equal((await read(production, 'WORKERS')).data, 9)
   })
@@ -114,7 +114,7 @@ test('the verdict on a write', { skip: without('chromium') }, async (t) => {
   await t.test('does not show a replaced last write as a success', async (t) => {
     await watch(11)
     await report(production, (await put(production, 'WORKERS', 12)).revision)
-    await decision.getByText('Applied, but not confirmed: a later write has replaced its values').waitFor()
+    await decision.getByText(/^Applied, but not confirmeda later write has replaced its values$/).waitFor()
     t.strictSame(await marks(), ['unconfirmed', 'unconfirmed', 'tone-warning'])
   })
 
@@ -122,7 +122,7 @@ test('the verdict on a write', { skip: without('chromium') }, async (t) => {
     const { previous, revision } = await watch(13)
     await put(production, 'WORKERS', 14)
     await report(production, previous, { rejected: { revision, reason: 'far too many workers' } })
-    await decision.getByText(/Applied, but harmful: the undo has failed.*far too many workers/).waitFor()
+    await decision.getByText(/^Applied, but harmfulthe undo has failed.*far too many workers/).waitFor()
     t.strictSame(await marks(), ['harmful', 'harmful', 'tone-bad'])
     await checkAccessibility(t, page, 'harmful rollout')
     await page.getByRole('link', { name: 'Overview' }).click()

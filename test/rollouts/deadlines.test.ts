@@ -37,11 +37,11 @@ const waits: Record<string, [(service: Service) => Promise<unknown>, string]> = 
     await service.start({ seconds: 0 })
     await service.event('stage-started')
   }, 'still at revision'],
-  'no ring has a consumer': [async (service) => {
+  'no ring has an instance': [async (service) => {
     for (const ring of [service.canary, service.early]) await service.report(ring, { stopped: true })
     await service.start({ seconds: 0 })
     await service.event('paused')
-  }, 'no ring has a consumer'],
+  }, 'no ring has an instance'],
   'the health check has no result': [async (service) => {
     await service.start({ seconds: 0, check: 'errors' })
     await service.confirm('canary')

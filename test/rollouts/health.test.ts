@@ -96,7 +96,7 @@ t.test('pauses without a health result or a consumer, and names the current caus
   const service = await Service.baking(node, { seconds: 0, check: 'errors' })
   t.equal((await service.event('paused', 'the health check errors has no result: the request failed (ECONNRESET)')).pauseCause, 'health-unknown')
   await service.report(service.canary, { stopped: true })
-  t.equal((await service.event('paused', 'the ring canary no longer has a consumer')).pauseCause, 'empty-ring')
+  t.equal((await service.event('paused', 'the ring canary no longer has an instance')).pauseCause, 'empty-ring')
   t.strictSame(await service.values(), { parent: 'old', canary: 'new' })
   statuses.set(service.canary, 200)
   await service.report(service.canary)
@@ -154,7 +154,7 @@ t.test('says which values a stage does not test', async (t) => {
   const [service, other] = [await Service.create(node), await Service.create(node)]
   await service.put(service.canary, 'pinned')
   await other.report(other.canary, { collections: ['flags'] })
-  for (const [{ tenant, canary }, cause] of [[service, 'has its own value for "MODE"'], [other, 'has no consumer']] as const) {
+  for (const [{ tenant, canary }, cause] of [[service, 'has its own value for "MODE"'], [other, 'has no instance']] as const) {
     const change = { tenant, collection: 'env', key: 'MODE', data: 'new' }
     const changes = [change, { ...change, tenant: service.tenant, key: tenant }]
     service.id = (await service.post('/imports', { changes, stages: [{ ring: 'canary', seconds: 0 }] })).id

@@ -175,5 +175,5 @@ t.test('does not name a consumer that rejects the values after a rename of its t
   await report('new-name/canary', { failed: true, rejected: { revision, reason: 'secret' } })
   await until(id, 'aborted')
   t.equal((await node.get(`/rollouts/${id}`, reader)).status, 404)
-  t.equal(await reasonFor(admin, id), 'a consumer in a renamed tenant: details are hidden')
+  t.equal(await reasonFor(admin, id), 'an instance in a renamed tenant: details are hidden')
 })

@@ -77,7 +77,7 @@ t.test('pauses, resumes and finishes on request', async (t) => {
 t.test('pauses while no ring has a consumer', async (t) => {
   await Promise.all([report(canary, { stopped: true }), report(early, { stopped: true })])
   const { id } = (await node.post('/imports', { changes: [put('F', 'new')], stages: stages() }, admin)).body
-  matches(t, await until(id, 'paused'), { reason: /no ring has a consumer/, pauseCause: 'no-consumers' })
+  matches(t, await until(id, 'paused'), { reason: /no ring has an instance/, pauseCause: 'no-consumers' })
   t.strictSame(await valuesOf('F'), [undefined, undefined, undefined])
   await report(early)
   matches(t, (await until(id, inStage(1, 'confirming'))).stages, [{ state: 'skipped' }, { state: 'confirming' }])

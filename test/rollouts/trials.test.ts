@@ -263,5 +263,5 @@ t.test('pauses if a changed tenant has no consumer in its ring, and accepts no t
   await fleet.write(['web', 'billing'].map((service) => ({ type: 'tenant-create', tenant: `${fleet.tenant}/${service}/canary`, ring: true })))
   await Promise.all([fleet.add(1, 'web/canary'), fleet.add(1, 'billing', { announces: false })])
   const id = await fleet.start([fleet.put('MODE', 1, 'web'), fleet.put('MODE', 2, 'billing')], [{ ring: 'canary', seconds: 0 }])
-  t.match((await fleet.event(id, 'paused')).reason, /^no ring of company-\d+\/billing has a consumer/)
+  t.match((await fleet.event(id, 'paused')).reason, /^no ring of company-\d+\/billing has an instance/)
 })

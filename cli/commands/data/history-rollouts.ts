@@ -1,14 +1,15 @@
+import type { RolloutPart } from '../../../presentation/reached-rollout.ts'
 import { RejectedError, type StreamCall } from '../../api/call.ts'
 import type { SubtreeName } from '../../api/subtree.ts'
 import { readJson } from '../../api/raw-json.ts'
-import { readTenantRollouts, type ReachedRollout } from '../../api/tenant-rollouts.ts'
+import { readTenantRollouts } from '../../api/tenant-rollouts.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { oldNodeTexts } from '../../api/old-node.ts'
 
 /** Returns the rollouts for a subtree that are running, or were aborted since a time. They have made no last write. */
 export async function readRollouts (
   send: StreamCall, subtree: SubtreeName, since: string, own: boolean
-): Promise<ReachedRollout[]> {
+): Promise<RolloutPart[]> {
   try {
     const found = await readTenantRollouts((path) => readJson(send, path), subtree.tenant, { since })
     return found.flatMap((rollout) => partIn(rollout, subtree, own) ?? [])
@@ -25,8 +26,8 @@ export async function readRollouts (
  * @param own omits inherited keys
  */
 export function partIn (
-  rollout: ReachedRollout, { tenant, collection }: SubtreeName, own: boolean
-): ReachedRollout | null {
+  rollout: RolloutPart, { tenant, collection }: SubtreeName, own: boolean
+): RolloutPart | null {
   const keys = rollout.keys.filter((key) => (
     key.collection === (collection ?? key.collection) && (!own || key.from === tenant)))
   return keys.length > 0 || rollout.hasMoreKeys ? { ...rollout, keys } : null

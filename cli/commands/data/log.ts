@@ -9,6 +9,7 @@ import { reviewOf } from '../../../model/proposal-record.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { isTopLevel } from '../../api/inheritance.ts'
 import { inLine, styled } from '../../terminal/guard.ts'
+import { inTenant } from '../../../presentation/reached-rollout.ts'
 import { describeReachedRollout } from '../../writes/reached-rollout-text.ts'
 import { shownAuthor } from '../../terminal/shown-author.ts'
 import { timeText } from '../../terminal/time.ts'
@@ -58,7 +59,7 @@ export async function printLog (name: string, options: Options): Promise<void> {
     let count = 0
     if (stdout.isTTY && !json) stdout.write(await describeLeftOut(send, subtree, own))
     if (json) stdout.write(`{${rollouts === undefined ? '' : `"rollouts":${JSON.stringify(rollouts)},`}"writes":[`)
-    else stdout.write(rollouts?.map((rollout) => `${describeReachedRollout(rollout, subtree.tenant)}\n`).join('') ?? '')
+    else stdout.write(rollouts?.map((rollout) => `${describeReachedRollout(inTenant(rollout, subtree.tenant))}\n`).join('') ?? '')
     for await (const text of json ? jsonTexts(writes) : texts(send, writes, subtree, options)) {
       stdout.write(`${count === 0 ? '' : json ? ',' : '\n'}${text}`)
       if (++count === limit) break

@@ -43,7 +43,7 @@ async function run (
   if (frozen.pausedRollouts.length > 0) {
     stderr.write('The canaries of a paused rollout keep its values. To take them back, run: changewell rollouts abort ID\n')
   }
-  for (const rollout of hidden) stderr.write(`\n${describeReachedRollout(rollout, frozen.tenant)}\n`)
+  for (const rollout of hidden) stderr.write(`\n${describeReachedRollout(rollout)}\n`)
   stderr.write(`To end the freeze, run: changewell unfreeze ${shellWord(frozen.tenant)}\n`)
 }
 

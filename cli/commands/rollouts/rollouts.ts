@@ -1,7 +1,8 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
-import { count } from '../../../lib/amounts.ts'
+import { count, shortList } from '../../../lib/amounts.ts'
 import type { ProposalSummary, RolloutDetails, RolloutPage } from '../../../presentation/responses.ts'
+import { exposureText } from '../../../presentation/caught.ts'
 import { authorText } from '../../../presentation/author-text.ts'
 import { commitText, withCommitLink } from '../../../presentation/commit-text.ts'
 import { isInWaves, returningText } from '../../../presentation/rollout-progress.ts'
@@ -100,7 +101,7 @@ async function list (tenant: string | undefined, { url, json, all }: NodeOptions
   else if (found.length > 0) printRows(['ID', 'STATE', 'TENANTS', 'STAGE', 'INSTANCES', 'LEFT', 'NOTE'], found.map(rowOf))
   else if (others.length === 0) stderr.write(all ? `${subject} has started.\n` : `${subject} is running. To list those that have ended, add --all.\n`)
   for (const other of others) {
-    stderr.write(`A rollout of other tenants reaches ${escapeLine(other.tenant)}:\n${describeReachedRollout(other, other.tenant)}`)
+    stderr.write(`A rollout of other tenants reaches ${escapeLine(shortList(other.tenants))}:\n${describeReachedRollout(other)}`)
   }
 }
 
@@ -129,6 +130,7 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
   const facts = {
     state: stateText(rollout),
     progress: progressText(rollout),
+    canaries: rollout.exposure && exposureText(rollout.exposure),
     'last write': isWatched ? 'being watched' : rollout.state === 'applied' ? verdict && `${verdict.result}: ${verdict.summary}` : undefined,
     changes: `${changeCount} in ${tenants.join(', ')}`,
     'not staged': unstaged === 0 ? undefined : `${count(unstaged, 'change')}, only in the last write`,
@@ -170,7 +172,7 @@ async function describeHidden (url: string, id: number, error: unknown): Promise
   const [rollout] = await findReachedRollouts(getter(url), await readRoots(getter(url)) ?? [], { id: String(id) })
   // An approved proposal can be applied without a rollout.
   if (rollout === undefined || (rollout.needsApproval && !isRolling(rollout) && rollout.state !== 'aborted')) throw error
-  return describeReachedRollout(rollout, rollout.tenant)
+  return describeReachedRollout(rollout)
 }
 
 function refuseHidden (id: number, description: string): never {

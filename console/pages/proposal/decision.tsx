@@ -5,6 +5,7 @@ import { proposalLimits } from '../../../model/proposal-record.ts'
 import { call } from '../../api/call.ts'
 import { useCaller } from '../../api/caller.ts'
 import type { Proposal, ProposalKind } from '../../api/proposals.ts'
+import { Cause } from '../../parts/cause.tsx'
 import { FormDialog } from '../../parts/form-dialog.tsx'
 import { Moment } from '../../parts/moment.tsx'
 import { Notice } from '../../parts/notice.tsx'
@@ -23,8 +24,8 @@ const choices: Record<Action, { label: string, of: ProposalKind, style?: string,
   withdraw: { label: 'Withdraw', of: 'proposals', effect: 'This closes the proposal without a change.' },
   resume: { label: 'Resume', of: 'rollouts', style: 'primary', effect: 'The rollout continues with its current stage.' },
   pause: { label: 'Pause', of: 'rollouts', effect: 'The rollout waits until a person resumes it. A failure still aborts it.' },
-  finish: { label: 'Finish', of: 'rollouts', effect: 'All consumers get the changes now, without the remaining stages and health checks.' },
-  abort: { label: 'Abort', of: 'rollouts', style: 'danger', effect: 'All consumers return to the old values at once.' },
+  finish: { label: 'Finish', of: 'rollouts', effect: 'All instances get the changes now, without the remaining stages and health checks.' },
+  abort: { label: 'Abort', of: 'rollouts', style: 'danger', effect: 'The instances that have the change return to the old values.' },
 }
 
 interface Props {
@@ -36,7 +37,7 @@ interface Props {
 /** The state of a proposal in words, and the actions that the node offers to the caller. */
 export function Decision ({ proposal, effects, onChange }: Props) {
   const { state, actions, replacedBy, revision, expiresAt } = proposal
-  const { headline, reason, steps, advice, isBlocked = false } = verdictOf(proposal, effects, useCaller())
+  const { headline, fact, reason, advice, isBlocked = false } = verdictOf(proposal, effects, useCaller())
   const [chosen, setChosen] = useState<Action | 'undo'>()
   const conflict = state === 'outdated' ? reason?.match(/at revision (\d+)$/)?.[1] : undefined
   const close = (): void => setChosen(undefined)
@@ -44,8 +45,11 @@ export function Decision ({ proposal, effects, onChange }: Props) {
     <>
       <section class={`decision ${isBlocked ? 'tone-bad' : badgeOf(proposal).tone}`} aria-label='Decision'>
         <div>
-          <p role='status'><b>{headline}</b>{reason !== undefined && `: ${reason}`}</p>
-          {steps !== undefined && <ol>{steps.map((step) => <li key={step}>{step}</li>)}</ol>}
+          <div role='status'>
+            <p><b>{headline}</b></p>
+            {fact !== undefined && <p class='fact'>{fact}</p>}
+            <Cause rollout={{ ...proposal, reason }} canaries={proposal.exposure?.canaries} />
+          </div>
           <p class='muted'>
             {advice}
             {state === 'open' && expiresAt !== undefined && <> The proposal expires <Moment time={expiresAt} />.</>}

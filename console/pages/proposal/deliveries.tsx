@@ -47,10 +47,10 @@ export function Deliveries ({ revision, tenants, deliveries, error }: ProposalDe
       {tenants.slice(0, tenantsMax).map((tenant, at) => (
         <DeliveryView
           key={tenant} delivery={deliveries[at]} error={at === 0 ? error : undefined}
-          text={`Written as revision ${revision}${tenants.length > 1 ? ` in ${tenant}` : ''}`} emptyText='No consumer reports that it reads these values.'
+          text={`Written as revision ${revision}${tenants.length > 1 ? ` in ${tenant}` : ''}`} emptyText='No instance reports that it reads these values.'
         />
       ))}
-      {tenants.length > tenantsMax && <p class='muted'>The consumers of {countText(tenants.length - tenantsMax, 'more tenant')} are not shown.</p>}
+      {tenants.length > tenantsMax && <p class='muted'>The instances of {countText(tenants.length - tenantsMax, 'more tenant')} are not shown.</p>}
     </section>
   )
 }

@@ -69,7 +69,7 @@ function Tenants ({ changed, effects }: { changed: string[], effects: ProposalEf
   return (
     <section aria-label='Reached tenants'>
       <h2>Reached tenants <span class='count'>{numberText(total)}</span></h2>
-      {truncated && <Notice kind='warning'>The proposal is too large to find all tenants and consumers. It can reach more.</Notice>}
+      {truncated && <Notice kind='warning'>The proposal is too large to find all tenants and instances. It can reach more.</Notice>}
       <ShortList items={[...itemsOf(changed, 'changes'), ...itemsOf(reaches, 'inherits')]} total={total} />
       {overriddenByCount > 0 && <ShortList items={itemsOf(overriddenBy, 'keeps its own value')} total={overriddenByCount} />}
     </section>
@@ -81,10 +81,10 @@ function Consumers ({ effects: { consumers, consumersCount, gaps } }: { effects:
     <li key={at}><Name consumer={consumer} /> <Status consumer={consumer} /></li>
   ))
   return (
-    <section aria-label='Consumers'>
-      <h2>Consumers <span class='count'>{numberText(consumersCount)}</span></h2>
+    <section aria-label='Reached instances'>
+      <h2>Instances <span class='count'>{numberText(consumersCount)}</span></h2>
       <GapNotice gaps={gaps} />
-      {consumersCount === 0 ? <p class='muted'>No consumer reports that it reads these values.</p> : <ShortList items={items} total={consumersCount} />}
+      {consumersCount === 0 ? <p class='muted'>No instance reports that it reads these values.</p> : <ShortList items={items} total={consumersCount} />}
     </section>
   )
 }

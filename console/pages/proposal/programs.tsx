@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { countText, numberText } from '../../../lib/amounts.ts'
-import { readinessText } from '../../../model/consumer.ts'
+import { instanceLabel } from '../../../presentation/caught.ts'
 import type { RolloutProgram } from '../../../presentation/responses.ts'
 import {
   countedInstancesOf, countsOf, countsText, failuresFirst, fleetText, instanceCountOf, instanceStatuses, instanceNoteOf,
@@ -25,10 +25,10 @@ const meanings: Record<InstanceStatus, string> = {
 
 const firstPrograms = 36
 
-/** A larger program has a bar instead of a status for each instance. */
-const marksMax = 80
+/** A larger program has a bar instead of a square for each instance. */
+const squaresMax = 80
 
-/** The dialog of a program has the other workloads and spares. */
+/** The dialog of a program has the other names. */
 const namedMax = 4
 
 /** The programs that a running rollout reaches, with the state of each instance. */
@@ -66,11 +66,11 @@ function idOf ({ tenant, name }: RolloutProgram): string {
 function Program ({ program, onChoose }: { program: RolloutProgram, onChoose: () => void }) {
   const { name, tenant } = program
   const instances = countedInstancesOf(program)
-  const named = [...instances.filter(({ spare }) => spare), ...workloadsOf(program)].slice(0, namedMax)
+  const isNamed = ({ spare, state }: RolloutInstance): boolean => spare === true || (state !== 'waiting' && state !== 'untried')
+  const named = [...problemsFirst(instances.filter(isNamed)), ...workloadsOf(program)].slice(0, namedMax)
   const counts = statusCountsOf([program])
   const total = instanceCountOf(countsOf([program]))
-  const unready = instances.find((each) => statusOf(each) === 'unready' && !named.includes(each))
-  const hasMarks = total <= marksMax && instances.length === total
+  const hasSquares = total <= squaresMax && instances.length === total
   const hasUnnamed = total > named.filter(({ spare }) => spare).length
   return (
     <li>
@@ -78,14 +78,13 @@ function Program ({ program, onChoose }: { program: RolloutProgram, onChoose: ()
         <span class='program-name' title={programText(program)}><b>{name}</b> <span class='muted'>{tenant}</span></span>
         <span class='muted'>{hasUnnamed ? `${numberText(counts.trying)} of ${numberText(total)}` : total === 0 && 'no canary'}</span>
         {hasUnnamed && (
-          <span class={hasMarks ? 'instances' : 'instances instance-bar'} role='img' aria-label={countsText(counts)}>
-            {hasMarks
+          <span class={hasSquares ? 'instances' : 'instances instance-bar'} role='img' aria-label={countsText(counts)}>
+            {hasSquares
               ? instances.map((each, at) => <i key={at} class={`instance is-${statusOf(each)}`} title={`${each.instance}: ${statusOf(each)}`} />)
               : instanceStatuses.map((status) => counts[status] > 0 && <i key={status} class={`instance is-${status}`} style={{ flexGrow: counts[status] }} />)}
           </span>
         )}
-        {unready !== undefined && <span class='reason'>{unready.instance} {readinessText(unready.readiness!)}</span>}
-        {named.map((each, at) => <span key={at} class='named-instance'><Name instance={each} /><State instance={each} /></span>)}
+        {named.map((each, at) => <span key={at} class='named-instance'><Name program={name} instance={each} /><State instance={each} /></span>)}
       </button>
     </li>
   )
@@ -94,22 +93,26 @@ function Program ({ program, onChoose }: { program: RolloutProgram, onChoose: ()
 function Instances ({ program, onClose }: { program: RolloutProgram, onClose: () => void }) {
   const { counts, instances } = program
   const omitted = instanceCountOf(counts) - instances.length
-  const sorted = instanceStatuses.flatMap((status) => instances.filter((each) => statusOf(each) === status))
   return (
     <Dialog label={programText(program)} onClose={onClose}>
       <h2>{programText(program)}</h2>
       <Table
         label='Instances of the program' headings={['Instance', 'State']}
-        rows={sorted.map((each) => [<Name key='name' instance={each} />, <State key='state' instance={each} />])}
+        rows={problemsFirst(instances).map((each) => [<Name key='name' program={program.name} instance={each} />, <State key='state' instance={each} />])}
       />
       {omitted > 0 && <p class='muted'>and {numberText(omitted)} more. In total: {countsText(statusCountsOf([program]))}.</p>}
     </Dialog>
   )
 }
 
-function Name ({ instance }: { instance: RolloutInstance }) {
+function problemsFirst (instances: RolloutInstance[]): RolloutInstance[] {
+  return instanceStatuses.flatMap((status) => instances.filter((each) => statusOf(each) === status))
+}
+
+function Name ({ program, instance }: { program: string, instance: RolloutInstance }) {
+  const label = instanceLabel({ name: program, instance: instance.instance })
   // The state of a job says that it is one.
-  return <span>{instance.instance}{!instance.job && <Kind reporter={instance} />}</span>
+  return <span title={instance.instance}>{label}{!instance.job && <Kind reporter={instance} />}</span>
 }
 
 function State ({ instance }: { instance: RolloutInstance }) {

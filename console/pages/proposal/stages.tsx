@@ -69,7 +69,7 @@ function StageCard ({ stage, proposal, counts }: StageProps) {
       {group !== undefined && <p class='ring-group'>of {group}</p>}
       <progress aria-label='Time of the stage' value={state === 'passed' ? 1 : baked} />
       <p class='muted'>
-        {isRolling(proposal) && state === 'confirming' && 'Waits for its consumers, then '}
+        {isRolling(proposal) && state === 'confirming' && 'Waits for its instances, then '}
         {isRolling(proposal) && state === 'baking' && <><b>{durationText(secondsLeft)} left</b> of </>}
         {durationText(seconds)}{check !== undefined && ` · health check ${check}`}
       </p>
@@ -77,8 +77,8 @@ function StageCard ({ stage, proposal, counts }: StageProps) {
       {counts !== undefined && percent === undefined && (
         <p class='ring-consumers'>
           {total === 0
-            ? <span class='badge rename'>no consumers</span>
-            : <button class='quiet' onClick={() => setListed(true)}>{countText(total, 'consumer')}</button>}
+            ? <span class='badge rename'>no instances</span>
+            : <button class='quiet' onClick={() => setListed(true)}>{countText(total, 'instance')}</button>}
           <ConsumerCounts counts={counts} />
         </p>
       )}
@@ -90,7 +90,7 @@ function StageCard ({ stage, proposal, counts }: StageProps) {
 function RingConsumers ({ stage: { ring, tenants }, onClose }: { stage: Stage, onClose: () => void }) {
   const [tenant, setTenant] = useState(tenants[0]!)
   return (
-    <Dialog label={`Consumers of ${ring}`} onClose={onClose}>
+    <Dialog label={`Instances of ${ring}`} onClose={onClose}>
       <label class='ring-choice'>
         Ring
         <select value={tenant} onChange={({ currentTarget }) => setTenant(currentTarget.value)}>
@@ -106,7 +106,7 @@ function RingConsumers ({ stage: { ring, tenants }, onClose }: { stage: Stage, o
 function statusOf ({ state }: Stage, proposal: Proposal): [label: string, tone: string] {
   if (state === 'pending') return [waitingText(proposal), 'neutral']
   if (state === 'skipped') return [state, 'neutral']
-  if (proposal.state === 'aborted') return state === 'passed' ? ['taken back', 'neutral'] : ['aborted', 'bad']
+  if (proposal.state === 'aborted') return state === 'passed' ? ['taken back', 'neutral'] : ['stopped here', 'warning']
   if (state === 'passed') return [state, 'good']
   return proposal.state === 'paused' ? ['paused', 'warning'] : [state === 'baking' ? 'trying' : 'starting', 'active']
 }

@@ -1,4 +1,5 @@
 import { countText, numberText } from '../../../lib/amounts.ts'
+import { exposureText, isCaught } from '../../../presentation/caught.ts'
 import { countedInstancesOf, countsOf, instanceCountOf, returningText, workloadsOf } from '../../../presentation/rollout-progress.ts'
 import type { Caller, ProposalEffects } from '../../../presentation/responses.ts'
 import { patternCovers } from '../../../model/tenant-pattern.ts'
@@ -10,10 +11,10 @@ import { listText } from '../../parts/text/format.ts'
 /** The situation of a proposal, in words for one caller. */
 export interface Situation {
   headline: string
+  /** The most important fact, as a sentence */
+  fact?: string | undefined
   /** The cause, in the words of a person or of the cluster */
   reason?: string | undefined
-  /** The course of events */
-  steps?: string[]
   advice: string
   /** True if the node would refuse each approval. */
   isBlocked?: boolean
@@ -33,11 +34,10 @@ function situationOf (proposal: Proposal, effects: ProposalEffects | undefined, 
   switch (state) {
     case 'open': return openSituation(proposal, effects, caller)
     case 'outdated': return { headline: 'Outdated', reason, advice: 'It cannot be approved. A new proposal compares the same values with the current data.' }
-    case 'running': return { headline: 'Rolling out', reason: trialText(proposal), advice: `${progressText(proposal)} If instances fail, the change is taken back by itself.` }
+    case 'running': return { headline: 'Rolling out', fact: trialText(proposal), advice: `${progressText(proposal)} If instances fail, the change is taken back by itself.` }
     case 'paused': return { headline: `Paused${by}`, reason, advice: pauseAdvice(proposal) }
     case 'applied': return appliedSituation(proposal)
-    case 'aborted':
-      return by === '' ? takenBackSituation(proposal) : { headline: `Aborted${by}`, reason, advice: 'The staged values are taken back.' }
+    case 'aborted': return abortedSituation(proposal, by)
     case 'undone': return { headline: `Undone${by}`, reason, advice: 'The changes were applied, and then taken back.' }
     case 'rejected': return { headline: `Rejected${by}`, reason, advice: unchanged }
     case 'withdrawn': return { headline: `Withdrawn${by}`, reason, advice: unchanged }
@@ -56,18 +56,19 @@ function trialText ({ rollout }: Proposal): string | undefined {
     .filter(({ spare, state }) => spare && state !== 'waiting' && state !== 'untried').length
   const place = extra === tried ? countText(extra, 'extra instance') : `${numberText(tried)} of ${countText(total, 'instance')}`
   const hasOthers = tried < total || programs.flatMap(workloadsOf).length > 0
-  return `the change is being tried on ${place}${hasOthers ? ', and the others keep the old values' : ''}`
+  return `The change is being tried on ${place}${hasOthers ? ', and the others keep the old values' : ''}.`
 }
 
-/** A failure can end a rollout within a second, so the page explains each step afterwards. */
-function takenBackSituation ({ reason, events }: Proposal): Situation {
-  const stage = events.findLast(({ type }) => type === 'stage-started')?.ring
-  const steps = [
-    ...stage === undefined ? [] : [`It was tried on some instances first, up to the stage ${stage}.`],
-    ...reason === undefined ? [] : [`It did not pass: ${reason}`],
-    'All instances get the old values again. The change was never saved.',
-  ]
-  return { headline: 'The change was taken back', steps, advice: '' }
+function abortedSituation (proposal: Proposal, by: string): Situation {
+  const { reason, exposure, returning, events } = proposal
+  const isRepeated = events.some(({ type }) => type === 'retried')
+  const isCounted = exposure !== undefined && returning === undefined
+  return {
+    headline: isCaught(proposal) ? 'Caught before it was stored' : `Aborted${by}`,
+    fact: isCounted ? `${isRepeated ? 'In the second attempt, ' : ''}${exposureText(exposure)}` : undefined,
+    reason,
+    advice: 'The change is taken back, and the stored values are unchanged.',
+  }
 }
 
 function openSituation (proposal: Proposal, effects: ProposalEffects | undefined, caller: Caller): Situation {
@@ -84,7 +85,7 @@ function openSituation (proposal: Proposal, effects: ProposalEffects | undefined
 function appliedSituation (proposal: Proposal): Situation {
   const { approver, isWatched, verdict } = proposal
   const approval = approver === undefined ? 'It needed no approval.' : `Approved by ${approverText(proposal)}.`
-  if (isWatched === true) return { headline: 'Watching the last write', advice: `${approval} The cluster undoes the write if it harms the consumers.` }
+  if (isWatched === true) return { headline: 'Watching the last write', advice: `${approval} The cluster undoes the write if it harms the instances.` }
   const headlines = { good: 'Applied', bad: 'Applied, but harmful', unknown: 'Applied, but not confirmed' }
   const { result = 'good', summary } = verdict ?? {}
   const advice = result === 'good' ? approval : `${approval} The cluster will not undo this write by itself, so check its instances.`
@@ -116,7 +117,7 @@ function canApprove ({ admin, write, approve = [] }: Caller, tenant: string): bo
 function pauseAdvice ({ actions, pauseCause }: Proposal): string {
   if (pauseCause === 'other-rollout') return 'It continues by itself after the other rollout.'
   if (pauseCause === 'recovering') return 'It continues when the programs have recovered.'
-  const kept = 'The reached consumers keep the staged values, and the time does not count.'
+  const kept = 'The canaries keep the new values, and the time does not count.'
   // The node offers a pause during a pause only if no person holds the rollout.
   return actions.includes('pause') ? `${kept} It continues when the cause ends.` : kept
 }

@@ -2,10 +2,11 @@ import type { FastifyInstance } from 'fastify'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../../lib/schema-type.ts'
 import { commitOf } from '../../../model/commit.ts'
-import { isDecimal } from '../../../model/names.ts'
+import { isDecimal, isWithin } from '../../../model/names.ts'
 import { approvalOf, isRolling, proposalStates, type ProposalRecord } from '../../../model/proposal-record.ts'
 import { readProposalContent } from '../../../storage/read/proposals.ts'
 import { commit, consistency, problems, tenantParams } from '../../http/route-schemas.ts'
+import { canaries } from '../proposals/schemas.ts'
 import { periodOf, periodQuery } from './period.ts'
 import { reachedKeys, type ReachedKey } from './reached-keys.ts'
 
@@ -39,6 +40,9 @@ export const tenantRollouts = Type.Object({
       from: Type.String({ description: 'Name of the changed tenant.' }),
     }), { description: `The first ${keysMax} keys that reach the tenant.` }),
     hasMoreKeys: Type.Boolean({ description: 'True if `keys` is incomplete.' }),
+    failedTenant: Type.Optional(Type.String({ description: 'Set if an instance of this tenant or a descendant has caused the abort or the undo.' })),
+    reason: Type.Optional(Type.String({ description: 'Only with `failedTenant`: describes the failure.' })),
+    canaries: Type.Optional({ ...canaries, description: 'Only with `failedTenant`: the first instances in this tenant that had the values.' }),
   }), { description: 'The rollouts, newest first.' }),
   next: Type.Union([Type.Integer(), Type.Null()], { description: 'Value of `before` for the next page. Null on the last page.' }),
 }, {
@@ -90,7 +94,7 @@ export function tenantRolloutsRoute (instance: FastifyInstance): void {
     const rollouts = []
     for (const record of candidates.slice(0, rolloutsPerPage)) {
       const keys = await keysOf(record, path)
-      if (keys.length > 0) rollouts.push(render(record, keys))
+      if (keys.length > 0) rollouts.push({ ...render(record, keys), ...failureIn(name, record) })
     }
     // The tenant can get a hidden name during the read.
     app.access.of(request).assert('read', String(path.at(-1)))
@@ -121,6 +125,14 @@ function startOf (record: ProposalRecord) {
 function endsAfter ({ events }: ProposalRecord, since: string): boolean {
   const { revision, timestamp } = events.at(-1)!
   return isDecimal(since) ? revision > Number(since) : timestamp > Date.parse(since)
+}
+
+/** The readers of a tenant see the reports of its instances anyway. Other reasons can describe hidden tenants. */
+function failureIn (tenant: string, { events, rollout }: ProposalRecord) {
+  const { failedTenant, reason } = events.at(-1)!
+  if (failedTenant === undefined || !isWithin(failedTenant, tenant)) return {}
+  const own = rollout!.exposure?.canaries.filter((canary) => isWithin(canary.tenant, tenant))
+  return { failedTenant, reason: reason!, ...own && { canaries: own } }
 }
 
 function render (record: ProposalRecord, keys: ReachedKey[]) {

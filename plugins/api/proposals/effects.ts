@@ -69,8 +69,8 @@ export const proposalEffects = Type.Object({
   differencesTruncated: Type.Optional(Type.Boolean({ description: 'True if `differences` is incomplete. It has at most 2 MiB.' })),
   notes,
   notesTruncated: Type.Optional(Type.Boolean({ description: 'True if `notes` may be incomplete.' })),
-  consumers: Type.Array(list.properties.consumers.items, { description: `The first ${listedMax} consumers that would get a change, with problems first.` }),
-  consumersCount: Type.Integer({ minimum: 0, description: 'Number of all these consumers.' }),
+  consumers: Type.Array(list.properties.consumers.items, { description: `The first ${listedMax} instances that would get a change, with problems first.` }),
+  consumersCount: Type.Integer({ minimum: 0, description: 'Number of all these instances.' }),
   gaps,
   forecast,
 }, {
@@ -105,7 +105,7 @@ export function effectsRoute (instance: FastifyInstance): void {
     schema: {
       operationId: 'getProposalEffects',
       summary: 'Show the effects of a proposal',
-      description: 'Checks a proposal against the current data, and returns the effective values, tenants and consumers that it changes. ' +
+      description: 'Checks a proposal against the current data, and returns the effective values, tenants and instances that it changes. ' +
         'Validation hooks are called with `"dryRun":true`. Returns 404 unless the caller can read all tenants of the proposal.',
       tags: ['proposals'],
       params: idParams,

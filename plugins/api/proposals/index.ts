@@ -36,7 +36,7 @@ const decisions: Record<Decision, { of: 'Proposal' | 'Rollout', summary: string,
     description: 'Stops the time of the stage until a person resumes the rollout. A failure still aborts it. Requires the role `write`, `propose` or `approve`.',
   },
   resume: { of: 'Rollout', summary: 'Resume a rollout', description: 'Ends a pause that needs a person. Requires the role `write`, `propose` or `approve`.' },
-  abort: { of: 'Rollout', summary: 'Abort a rollout', description: 'Takes the values back from all rings and picked processes in one atomic write. Requires the role `write`, `propose` or `approve`.' },
+  abort: { of: 'Rollout', summary: 'Abort a rollout', description: 'Takes the values back from all rings and canaries in one atomic write. Requires the role `write`, `propose` or `approve`.' },
   finish: {
     of: 'Rollout',
     summary: 'Finish a rollout',

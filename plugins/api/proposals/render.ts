@@ -53,6 +53,8 @@ export function renderProposal (request: FastifyRequest, record: ProposalRecord)
     erasedBy: record.erasure?.identity,
     isWatched: isWatched(record) || undefined,
     returning: picksOf(record.rollout?.withdrawal).size || undefined,
+    failedTenant: last.failedTenant,
+    exposure: record.rollout?.exposure,
     verdict: record.rollout?.outcome,
     ...renderStaging(record, unstoredMs),
     actions: permitted.actions,

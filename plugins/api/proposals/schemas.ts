@@ -1,3 +1,4 @@
+import { canariesMax, canaryFailures } from '../../../model/exposure.ts'
 import { proposalEventTypes, proposalLimits, proposalStates } from '../../../model/proposal-record.ts'
 import { pauseCauses, rolloutLimits, stageStates, type PauseCause } from '../../../model/rollout-record.ts'
 import { instanceStates, programsListedMax, untriedCauses } from '../../../model/trial.ts'
@@ -13,9 +14,32 @@ const integer = (description: string) => Type.Integer({ minimum: 0, description 
 
 export const checkName = Type.String({ pattern: '^[a-z0-9][a-z0-9-]{0,62}$', description: 'Name of a health check in the cluster settings.' })
 
+export const canaries = Type.Array(Type.Object({
+  tenant: Type.String({ description: 'Name of the tenant.' }),
+  name: Type.String({ description: 'Name of the program.' }),
+  instance: Type.String({ description: 'Name of the instance.' }),
+  spare: Type.Optional(Type.Literal(true, { description: 'Set for an extra instance, which a controller has started for the trial.' })),
+  failure: Type.Optional(Type.Enum([...canaryFailures], { description: 'How the instance has failed with the values.' })),
+  reason: Type.Optional(Type.String({ description: 'The words of the instance about its failure.' })),
+}), { description: `Up to ${canariesMax} instances that had the values at the time of the abort. Those with a failure come first.` })
+
+const failedTenant = Type.Optional(Type.String({
+  description: 'If the cluster has aborted or undone a rollout because of an instance: the name of its tenant. Absent for the rollouts of release 0.4.0.',
+}))
+
+const exposure = Type.Object({
+  tried: integer('Number of instances that have had the values.'),
+  total: Type.Optional(integer('Number of instances that the write would have reached. Absent if the list was incomplete, or had a workload.')),
+  seconds: integer('Time from the start of the trial until the last instance was told to return.'),
+  canaries,
+}, {
+  description: 'Shortly after an abort: how far the values of the last attempt have come. Absent before cluster version 5, with rings, ' +
+    'and if a write or a deletion has ended the trial at once.',
+})
+
 const stageRequest = Type.Object({
-  ring: Type.String({ minLength: 1, maxLength: 255, description: 'A percentage such as `5%`: the cluster picks this part of the processes of each program, which requires cluster version 4. Or the last segment of the name of a ring, such as `canary`: the stage uses this ring of each tenant that gets a change. A ring with a name such as `5%` wins.' }),
-  seconds: Type.Integer({ minimum: 0, maximum: rolloutLimits.stageSeconds, description: 'Time for which the consumers of the stage must stay healthy after they have confirmed.' }),
+  ring: Type.String({ minLength: 1, maxLength: 255, description: 'A percentage such as `5%`: the cluster picks this part of the instances of each program, which requires cluster version 4. Or the last segment of the name of a ring, such as `canary`: the stage uses this ring of each tenant that gets a change. A ring with a name such as `5%` wins.' }),
+  seconds: Type.Integer({ minimum: 0, maximum: rolloutLimits.stageSeconds, description: 'Time for which the instances of the stage must stay healthy after they have confirmed.' }),
   check: Type.Optional(checkName),
 }, { additionalProperties: false })
 
@@ -53,10 +77,10 @@ const state = Type.Enum([...proposalStates], {
 const pauseMeanings: Record<PauseCause, string> = {
   manual: 'a person has paused the rollout, and must resume it',
   restored: 'the cluster was restored or recovered, and a person must resume the rollout',
-  'incomplete-list': 'consumers can be missing, for example with a node',
-  'no-consumers': 'no ring has a consumer that could try the values',
-  'empty-ring': 'the ring of a stage has lost all its consumers',
-  'no-confirmation': 'a consumer has not confirmed the values for a minute',
+  'incomplete-list': 'instances can be missing, for example with a node',
+  'no-consumers': 'no ring has an instance that could try the values',
+  'empty-ring': 'the ring of a stage has lost all its instances',
+  'no-confirmation': 'an instance has not confirmed the values for a minute',
   'health-unknown': 'the health check has no result',
   'write-failed': 'the next write has failed or timed out, and is retried',
   'other-rollout': 'after an unclear failure, the rollouts for these tenants run one after the other; or instances still have the values of a failed rollout',
@@ -68,9 +92,9 @@ const stage = Type.Object({
   ...stageRequest.properties,
   ring: Type.String({ description: 'A percentage, or the last segment of the name of a ring. If the reached tenants have different stages, it also names its tenant, as in `5% of acme/production`.' }),
   source: Type.Optional(Type.Enum(['protection', 'default'], { description: 'Where the stage comes from. Absent if the author has named it.' })),
-  percent: Type.Optional(Type.Number({ description: 'Set if the cluster picks the processes.' })),
+  percent: Type.Optional(Type.Number({ description: 'Set if the cluster picks the instances.' })),
   tenants: Type.Array(Type.String(), { description: 'Full names of the rings. Empty with `percent`.' }),
-  state: Type.Enum([...stageStates], { description: '`pending`: its consumers have the old values. `confirming`: they get the new values, and not all have confirmed them. `baking`: its time runs. `passed`: the consumers were healthy for that time. `skipped`: no consumer could try the values, or a person has finished the rollout early. An aborted rollout keeps the states that its stages had.' }),
+  state: Type.Enum([...stageStates], { description: '`pending`: its instances have the old values. `confirming`: they get the new values, and not all have confirmed them. `baking`: its time runs. `passed`: the instances were healthy for that time. `skipped`: no instance could try the values, or a person has finished the rollout early. An aborted rollout keeps the states that its stages had.' }),
   secondsLeft: integer('Estimate of the time that the stage still has to bake.'),
 })
 
@@ -79,7 +103,7 @@ const staging = {
   unstaged: Type.Optional(integer('With `stages`: number of changes that no stage tries, such as schemas. They happen in the last write.')),
 }
 
-export const gaps = Type.Array(Type.String(), { description: 'One sentence for each reason why consumers can be missing.' })
+export const gaps = Type.Array(Type.String(), { description: 'One sentence for each reason why instances can be missing.' })
 
 export const instancesListedMax = 2000
 
@@ -114,7 +138,7 @@ export const forecast = Type.Optional(Type.Object({
   untriedCount: integer('Number of all these groups.'),
   seconds: integer('Estimate of the time until the end of the watch of the last write, if all instances confirm at once.'),
   gaps,
-}, { description: 'How the rollout would run with the present consumers. Absent without stages, and before cluster version 4.' }))
+}, { description: 'How the rollout would run with the present instances. Absent without stages, and before cluster version 4.' }))
 
 /** The member of the response to a dry run with `propose` or `stages`. */
 export const plannedStaging = Type.Optional(Type.Object({ ...staging, forecast }, { description: 'Only in a dry run with `propose` or `stages`.' }))
@@ -173,9 +197,11 @@ export const proposal = Type.Object({
   erasedBy: Type.Optional(Type.String({ description: 'Identity of that administrator.' })),
   isWatched: Type.Optional(Type.Boolean({ description: 'True while the cluster watches the last write of a rollout, and can still undo it.' })),
   returning: Type.Optional(integer('After an abort or before a second attempt: the number of instances that still have the values, and lose them in waves. Absent if there are none.')),
+  failedTenant,
+  exposure: Type.Optional(exposure),
   verdict: Type.Optional(Type.Object({
     result: Type.Enum([...verdictResults]),
-    summary: Type.String({ description: 'The known facts about the consumers, in one sentence.' }),
+    summary: Type.String({ description: 'The known facts about the instances, in one sentence.' }),
   }, { description: 'The result of that watch.' })),
   actions: Type.Array(Type.Enum([...proposalActions]), { description: 'The actions that the caller may take now.' }),
 }, { examples: [example] })
@@ -200,8 +226,8 @@ const event = Type.Object({
   identity: Type.Optional(Type.String({ description: 'The caller. Absent for an anonymous caller, and for the cluster itself.' })),
   root: attribution.root,
   ring: Type.Optional(Type.String({ description: 'In the events of a stage: its percentage, or the last segment of the name of its ring.' })),
-  reason: Type.Optional(Type.String({ description: 'Explains the event to people. It can contain the text of a consumer or a hook.' })),
-  failedTenant: Type.Optional(Type.String({ description: 'If the cluster has aborted or undone a rollout because of a consumer: the name of its tenant. Absent in the events of release 0.4.0.' })),
+  reason: Type.Optional(Type.String({ description: 'Explains the event to people. It can contain the text of an instance or a hook.' })),
+  failedTenant,
   pauseCause: Type.Optional(Type.String({ description: 'The cause of a pause, as in the rollout. Absent in the events of release 0.3.0.' })),
 })
 
@@ -249,11 +275,11 @@ const consumerCounts = Type.Object({
   rejected: Type.Integer(),
   failed: Type.Integer(),
   silent: Type.Integer(),
-}, { description: 'Number of consumers in each state.' })
+}, { description: 'Number of instances in each state.' })
 
 export const rolloutDetails = Type.Object({
   ...proposal.properties,
-  stages: Type.Array(Type.Object({ ...stage.properties, consumers: consumerCounts }), { description: 'The stages with their current consumers.' }),
+  stages: Type.Array(Type.Object({ ...stage.properties, consumers: consumerCounts }), { description: 'The stages with their current instances.' }),
   programs: Type.Optional(Type.Array(Type.Object({
     ...program,
     hasSpare,

@@ -97,7 +97,7 @@ export class TrialAudience implements Audience {
     }
     const untested = this.#findUntestedTenant()
     if (untested === undefined) return null
-    const reason = `no ring of ${untested} has a consumer, and its instances do not accept trials`
+    const reason = `no ring of ${untested} has an instance, and its own do not accept trials`
     return pauseFor('no-consumers', reason)
   }
 

@@ -2,10 +2,11 @@ import { escapeLine } from '../../../../lib/escape-controls.ts'
 import { commitOf } from '../../../../model/commit.ts'
 import { isRolling } from '../../../../model/proposal-record.ts'
 import { commitText, withCommitLink } from '../../../../presentation/commit-text.ts'
+import { inTenant, type RolloutPart } from '../../../../presentation/reached-rollout.ts'
 import type { Caller, Tenant } from '../../../../presentation/responses.ts'
 import { nullIfRefused } from '../../../api/call.ts'
 import { tenantPath } from '../../../api/paths.ts'
-import { readTenantRollouts, type Get, type ReachedRollout } from '../../../api/tenant-rollouts.ts'
+import { readTenantRollouts, type Get } from '../../../api/tenant-rollouts.ts'
 import { keyLines } from '../../../writes/reached-rollout-text.ts'
 import { partIn } from '../history-rollouts.ts'
 import type { Notice } from './notice.ts'
@@ -60,7 +61,7 @@ export class HiddenRolloutWatch {
   }
 
   /** Returns the rollouts that run, that were aborted, or that have ended after the message of their start. */
-  async #read (): Promise<ReachedRollout[]> {
+  async #read (): Promise<RolloutPart[]> {
     if ((await this.#get<Caller>('/whoami')).read.includes('*')) return []
     const read = (parameters: Record<string, string>) => (
       readTenantRollouts(this.#get, this.#watched.tenantId, parameters))
@@ -83,12 +84,13 @@ export class HiddenRolloutWatch {
   }
 }
 
-function noticeOf (type: 'started' | 'paused' | 'aborted', rollout: ReachedRollout, tenant: string): Notice {
+function noticeOf (type: 'started' | 'paused' | 'aborted', rollout: RolloutPart, tenant: string): Notice {
   const { id, author, message, startedAt, updatedAt } = rollout
   const isStart = type === 'started'
   const timestamp = isStart ? startedAt : updatedAt
   const head = `Rollout ${id} was ${type}${isStart && author !== undefined ? ` by ${author}` : ''} for ${tenant}`
-  const reason = `The reason is visible only to the readers of all its tenants.${author === undefined ? '' : ` Ask ${author}.`}`
+  const hidden = `The reason is visible only to the readers of all its tenants.${author === undefined ? '' : ` Ask ${author}.`}`
+  const reason = rollout.reason === undefined ? hidden : `Reason: ${rollout.reason}`
   return {
     type,
     id: `${type}-${id}-${timestamp}`,
@@ -99,6 +101,6 @@ function noticeOf (type: 'started' | 'paused' | 'aborted', rollout: ReachedRollo
     fields: { tenants: [tenant], author, rollout: id, ...commitOf(rollout), message },
     changes: [],
     changeCount: 0,
-    changeLines: keyLines(isStart ? { ...rollout, state: 'running' } : rollout, tenant).map(escapeLine),
+    changeLines: keyLines(inTenant(isStart ? { ...rollout, state: 'running' } : rollout, tenant)).map(escapeLine),
   }
 }

@@ -1,0 +1,27 @@
+/* Says how far the values of an aborted rollout have come. See docs/decisions/0199. */
+import type { Instance } from './verdict/types.ts'
+
+export const canaryFailures = ['rejected', 'crashed', 'unready', 'lost'] as const
+
+export type CanaryFailure = typeof canaryFailures[number]
+
+/** An instance that had the values at the time of the abort. */
+export interface Canary extends Instance {
+  spare?: true
+  failure?: CanaryFailure
+  /** The words of the instance about its failure. They can quote a value. */
+  reason?: string
+}
+
+export interface Exposure {
+  /** The number of instances that have had the values. */
+  tried: number
+  /** The number of instances that the write would have reached. Absent if it is not known. */
+  total?: number
+  /** From the start of the trial until the last instance was told to return. */
+  seconds: number
+  /** The first `canariesMax` of `tried`. Those with a failure come first. */
+  canaries: Canary[]
+}
+
+export const canariesMax = 12
