@@ -36,8 +36,12 @@ test('the verdict on a write', { skip: without('chromium') }, async (t) => {
   const decision = page.getByRole('region', { name: 'Decision' })
   const lastWrite = page.getByRole('region', { name: 'Stages' }).getByRole('listitem').last()
 
+  async function waitForDecision (headline: string, reason: string | RegExp): Promise<void> {
+    await decision.getByRole('status').filter({ has: page.getByText(headline, { exact: true }) }).getByText(reason).waitFor()
+  }
+
   /** Returns the label and the tone of the state and of the last write, and the tone of the decision. */
-  async function marks (): Promise<string[]> {
+  async function labels (): Promise<string[]> {
     const pill = page.locator('.byline .pill')
     const toneOf = async (part: Locator) => (await classesOf(part)).find((name) => name.startsWith('tone-'))!
     const labels = await pill.or(lastWrite.locator('.pill')).allTextContents()
@@ -64,16 +68,16 @@ test('the verdict on a write', { skip: without('chromium') }, async (t) => {
 
   await t.test('follows the watch of a last write to a good result', async (t) => {
     const { previous, revision } = await watch(9)
-    t.strictSame(await marks(), ['watching', 'watching', 'tone-active'])
+    t.strictSame(await labels(), ['watching', 'watching', 'tone-active'])
     await checkAccessibility(t, page, 'watched rollout')
     await report(production, revision)
-    await decision.getByText('Applied: 2 of 2 instances run with it').waitFor()
+    await waitForDecision('Applied', '2 of 2 instances run with it')
     await page.locator('.decision.tone-good').waitFor()
-    t.strictSame(await marks(), ['applied', 'written', 'tone-good'])
+    t.strictSame(await labels(), ['applied', 'written', 'tone-good'])
 
     await report(production, previous, { rejected: { revision, reason: 'out of memory' } })
     await decision.getByText('Applied, but harmful').waitFor()
-    t.strictSame(await marks(), ['harmful', 'harmful', 'tone-bad'], 'a failure after the watch')
+    t.strictSame(await labels(), ['harmful', 'harmful', 'tone-bad'], 'a failure after the watch')
   })
 
   await t.test('does not show a proposal without stages as a success while it fails', async (t) => {
@@ -106,24 +110,24 @@ test('the verdict on a write', { skip: without('chromium') }, async (t) => {
   await t.test('shows that the cluster has undone a last write', async (t) => {
     const { previous, revision } = await watch(10)
     await report(production, previous, { rejected: { revision, reason: 'too many workers' } })
-    await decision.getByText(/^Undoneweb in .*too many workers$/).waitFor()
-    t.strictSame(await marks(), ['undone', 'undone', 'tone-bad'])
+    await waitForDecision('Undone', /^web in .*too many workers$/)
+    t.strictSame(await labels(), ['undone', 'undone', 'tone-bad'])
     t.equal((await read(production, 'WORKERS')).data, 9)
   })
 
   await t.test('does not show a replaced last write as a success', async (t) => {
     await watch(11)
     await report(production, (await put(production, 'WORKERS', 12)).revision)
-    await decision.getByText(/^Applied, but not confirmeda later write has replaced its values$/).waitFor()
-    t.strictSame(await marks(), ['unconfirmed', 'unconfirmed', 'tone-warning'])
+    await waitForDecision('Applied, but not confirmed', 'a later write has replaced its values')
+    t.strictSame(await labels(), ['unconfirmed', 'unconfirmed', 'tone-warning'])
   })
 
   await t.test('does not show a harmful last write that stays as a success', async (t) => {
     const { previous, revision } = await watch(13)
     await put(production, 'WORKERS', 14)
     await report(production, previous, { rejected: { revision, reason: 'far too many workers' } })
-    await decision.getByText(/^Applied, but harmfulthe undo has failed.*far too many workers/).waitFor()
-    t.strictSame(await marks(), ['harmful', 'harmful', 'tone-bad'])
+    await waitForDecision('Applied, but harmful', /^the undo has failed.*far too many workers/)
+    t.strictSame(await labels(), ['harmful', 'harmful', 'tone-bad'])
     await checkAccessibility(t, page, 'harmful rollout')
     await page.getByRole('link', { name: 'Overview' }).click()
     const listed = page.getByRole('list', { name: 'Harmful last writes' })

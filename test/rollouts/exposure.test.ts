@@ -65,7 +65,11 @@ t.test('names a canary that is not ready, with the result of its probe', async (
 })
 
 t.test('tells a team of all its tenants, and of the failure of its own instance only', async (t) => {
-  const identities = { ann: { read: ['*'], write: ['*'] }, checkout: { read: ['acme/*/checkout'] }, mail: { read: ['acme/*/mail'] } }
+  const identities = {
+    ann: { read: ['*'], write: ['*'] },
+    checkout: { read: ['acme/dev/checkout', 'acme/production/checkout'] },
+    mail: { read: ['acme/production/mail'] },
+  }
   const node = await startNode(t, files(t, { tokens: Object.keys(identities), policy: { identities } }).config)
   await waitFor(() => node.app.database.clusterVersion >= 5, 'cluster version 5')
   const tenants = ['dev', 'dev/checkout', 'production', 'production/checkout', 'production/mail'].map((name) => `acme/${name}`)
