@@ -173,7 +173,7 @@ final class Follower implements Runnable {
         }
         http.nodes.setCluster(copy.identity.clusterId());
         live.noLeader = null;
-        if (loaded.offersSocket) reporter.hold(SOCKET_MAX);
+        reporter.hold(SOCKET_MAX);
         if (isReload || !live.hasAccepted(copy, loaded.trial)) offer(copy, loaded.trial);
         else live.publish(old.at(copy.revision), false);
         reloadCode = null;
@@ -187,10 +187,13 @@ final class Follower implements Runnable {
     private Lines openStream(Node node, String path, State start) throws InterruptedException {
         Copy copy = start.committed;
         FeedSocket socket = start.offersSocket ? trySocket(node, path, copy) : null;
-        reporter.restart(socket, copy.identity.tenantId());
-        if (socket != null) return socket;
-        if (!start.offersSocket) findNodesInTime(node);
-        return checked(http.send(node, feed(node, path, copy).header(MOVE_HEADER, "able")), copy);
+        try {
+            if (socket != null) return socket;
+            if (!start.offersSocket) findNodesInTime(node);
+            return checked(http.send(node, feed(node, path, copy).header(MOVE_HEADER, "able")), copy);
+        } finally {
+            reporter.restart(socket, copy.identity.tenantId());
+        }
     }
 
     /** Returns null after any failure. The request for a plain stream then shows the reason, or passes the proxy. */
