@@ -14,6 +14,7 @@ import { nameOf } from '../api/item.ts'
 import { describeDifference, describeWholeValues } from '../terminal/difference.ts'
 import { expiryNote, withNote } from '../terminal/expiry.ts'
 import { shownInPlan } from '../terminal/hide-secrets.ts'
+import { instanceNoun } from '../terminal/instance-noun.ts'
 import { eventText } from '../terminal/rollout-text.ts'
 import { table } from '../terminal/table.ts'
 import { timeText } from '../terminal/time.ts'
@@ -24,8 +25,13 @@ type Proposal = ProposalDetails<RawJson>
 type Change = Proposal['changes'][number]
 type Row = [name: string, text: string | undefined]
 
-/** @param effects absent unless the proposal is open */
-export function describeProposal (proposal: Proposal, effects?: ProposalEffects): string {
+/**
+ * @param effects absent unless the proposal is open
+ * @param stream the one that gets the text
+ */
+export function describeProposal (
+  proposal: Proposal, effects: ProposalEffects | undefined, stream: NodeJS.WriteStream
+): string {
   const texts = withTexts(proposal)
   const effective = effectiveLines(texts, effects).flatMap(({ heading, lines }): Row[] => (
     [['effective', heading], ...lines.map((line): Row => ['', `  ${line}`])]))
@@ -34,9 +40,10 @@ export function describeProposal (proposal: Proposal, effects?: ProposalEffects)
   const sections = [tableOf(factsOf(proposal)), describeChanges(proposal)]
   if (effective.length > 0) sections.push(tableOf(effective))
   if (warnings.length > 0) sections.push(tableOf(warnings))
-  sections.push(tableOf(effects === undefined ? eventsOf(proposal) : effectsOf(effects)))
+  const rows = effects === undefined ? eventsOf(proposal) : effectsOf(effects, instanceNoun(stream))
+  sections.push(tableOf(rows))
   if (effects?.forecast && proposal.stages) {
-    sections.push(`${forecastLines(effects.forecast, proposal.stages).join('\n')}\n`)
+    sections.push(`${forecastLines(effects.forecast, proposal.stages, stream).join('\n')}\n`)
   }
   return sections.join('\n')
 }
@@ -133,16 +140,16 @@ function notesOf (change: Change): string[] {
   return notes
 }
 
-function effectsOf (effects: ProposalEffects): Row[] {
+function effectsOf (effects: ProposalEffects, noun: string): Row[] {
   const { checks, reachesCount, overriddenByCount, truncated, gaps } = effects
   const reached = tenantsText(effects.reaches, reachesCount)
   const overriding = tenantsText(effects.overriddenBy, overriddenByCount)
-  const tooLarge = 'The proposal is too large to find all tenants and consumers.'
+  const tooLarge = `The proposal is too large to find all tenants and ${noun}s.`
   return [
     ...checks.map((check): Row => [check.type, checkText(check)]),
     ['reaches', reachesCount === 0 ? 'no other tenant' : reached],
     ['overridden', overriddenByCount === 0 ? undefined : `in ${overriding}`],
-    ...consumersOf(effects),
+    ...consumersOf(effects, noun),
     ['incomplete', truncated ? tooLarge : undefined],
     ...gaps.map((gap): Row => ['incomplete', gap]),
   ]
@@ -152,14 +159,15 @@ function tenantsText (names: string[], total: number): string {
   return `${count(total, 'tenant')}: ${shortList(names, total)}`
 }
 
-function consumersOf ({ consumers, consumersCount, forecast }: ProposalEffects): Row[] {
+function consumersOf (effects: ProposalEffects, noun: string): Row[] {
+  const { consumers, consumersCount, forecast } = effects
   // A forecast has the programs, so only the consumers with problems remain of interest.
   const listed = consumers.filter(({ state }) => forecast === undefined || state !== 'current')
   const omitted = listed.length === 0 ? 0 : consumersCount - listed.length
   const lines = listed.map(({ name, instance, tenant, state }) => (
     `${name} ${instance} in ${tenant}: ${state}`))
   return [
-    ['consumers', consumersCount === 0 ? 'none' : String(consumersCount)],
+    [`${noun}s`, consumersCount === 0 ? 'none' : String(consumersCount)],
     ...lines.map((line): Row => ['', line]),
     ['', omitted === 0 ? undefined : `and ${omitted} more`],
   ]

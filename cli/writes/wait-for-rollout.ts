@@ -10,6 +10,7 @@ import { ExplainedError } from '../../lib/explained-error.ts'
 import { isRejection, nullIfRefused, openCall, RejectedError, type Call } from '../api/call.ts'
 import { hasLostCredentials } from '../api/lost-credentials.ts'
 import { explainOldNode } from '../api/old-node.ts'
+import { instanceNoun } from '../terminal/instance-noun.ts'
 import { printWarning } from '../terminal/print-warning.ts'
 import { consumersText, currentStage, eventText, probeProblemOf } from '../terminal/rollout-text.ts'
 import { durationText } from '../terminal/time.ts'
@@ -202,7 +203,8 @@ class Progress {
     if (stage === undefined) return
     const { ring: label, state, percent, secondsLeft } = stage
     const phase = `${escapeLine(label)}: ${state}`
-    const counts = percent === undefined ? `, consumers: ${consumersText(stage)}` : instances
+    const inRings = `, ${instanceNoun(stderr)}s: ${consumersText(stage)}`
+    const counts = percent === undefined ? inRings : instances
     const minutesLeft = Math.max(1, Math.ceil(secondsLeft / 60))
     // In a large fleet, the counts change all the time.
     const status = state === 'baking' ? `${phase} ${minutesLeft}` : phase + counts
@@ -225,7 +227,7 @@ function causeOfSkip ({ percent }: Stage, rollout: RolloutDetails): string {
   const hasLastWrite = rollout.revision !== undefined
   if (hasLastWrite && isCutShort(rollout)) return 'a person has finished the rollout'
   return percent === undefined
-    ? 'no consumer there would get the values'
+    ? `no ${instanceNoun(stderr)} there would get the values`
     : 'no running program could try the values'
 }
 

@@ -115,7 +115,7 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
     const warnings = JSON.stringify(reviewWarnings(withTexts(proposal), effects))
     return void stdout.write(`${jsonWith(text, { effects: JSON.stringify(effects ?? null), warnings })}\n`)
   }
-  stdout.write(describeProposal(proposal, effects))
+  stdout.write(describeProposal(proposal, effects, stdout))
   if (proposal.state === 'outdated') stderr.write(`To propose the same values again, run: changewell proposals renew ${id}\n`)
 }
 
@@ -159,7 +159,7 @@ async function sendApproval (id: number, plan: string, { url, json, message }: A
 async function confirmApproval ({ proposal, effects }: Review, options: ApproveOptions): Promise<void> {
   const { id, stages, changeCount } = proposal
   const output = options.json ? stderr : stdout
-  output.write(`${describeProposal(proposal, effects)}\n`)
+  output.write(`${describeProposal(proposal, effects, output)}\n`)
   if (options.yes || options.plan !== undefined) return
   if (!proposal.actions.includes('approve')) {
     throw new ExplainedError(`you cannot approve proposal ${id}. It needs a person other than its author, with the role approve.`)
