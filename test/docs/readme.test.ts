@@ -4,6 +4,7 @@ import t from 'tap'
 import type { ConsumerList } from '../../model/consumer.ts'
 import { start, type RunningCommand } from '../app/command.ts'
 import { program } from '../support/build.ts'
+import { freePort } from '../support/free-port.ts'
 import { containing, matches } from '../support/matches.ts'
 import { without } from '../support/requirements.ts'
 import { tempDir } from '../support/temp-dir.ts'
@@ -12,49 +13,55 @@ import { blocksOf } from './code.ts'
 
 t.jobs = 2
 
-const commands = (await blocksOf('README.md', 'sh')).find((block) => block.includes('import .env'))!.trim().split('\n')
-const [failure = '', feed = ''] = await blocksOf('README.md', '')
+const examples = (await blocksOf('README.md', '')).join('').split(/^\$ /m).slice(1).map((text) => {
+  const [command = '', ...output] = text.trim().split('\n')
+  return { command, output: output.join('\n') }
+})
+const [source = ''] = await blocksOf('README.md', 'js')
+
+type Example = typeof examples[number]
 
 /** `...` stands for any text. */
 function patternOf (example: string): RegExp {
   return new RegExp(example.trim().split(/ ?\.\.\. ?/).map((part) => containing(part).source).join('.*'))
 }
 
-/** The program uses its time zone only after this time. `run` confirms values after one second. */
-const delaysMs = { 'at its start': 0, 'after its start': 3000 }
+/** `run` confirms values after one second. */
+const programs = {
+  'at its start': source,
+  'after its start': source.replace(/const clock = (.*)/, 'let clock = { format: String }\nsetTimeout(() => { clock = $1 }, 3000)'),
+}
 
-for (const [when, delayMs] of Object.entries(delaysMs)) {
-  t.test(`six commands catch a value that crashes a program ${when}`, { skip: without('curl') }, async (t) => {
+for (const [when, text] of Object.entries(programs)) {
+  t.test(`the examples catch a value that crashes a program ${when}`, { skip: without('curl') }, async (t) => {
     const cwd = tempDir(t)
-    writeFileSync(join(cwd, '.env'), '# Local settings\nTIME_ZONE=UTC\nexport USER_AGENT="my shop"\nWORKERS=4\n')
-    writeFileSync(join(cwd, 'app.js'), `const timeZone = process.env.TIME_ZONE
-      console.log(timeZone)
-      setTimeout(() => new Date().toLocaleString('en', { timeZone }), ${delayMs})
-      setInterval(() => {}, 1000)`)
+    const port = String(await freePort())
+    writeFileSync(join(cwd, 'app.mjs'), `console.log(process.env.TIME_ZONE)\n${text.replace('8080', port)}`)
     writeFileSync(join(cwd, 'changewell'), `#!/bin/sh\nexec ${process.execPath} ${program()} "$@"\n`, { mode: 0o700 })
     const settings = { PATH: `${cwd}:${process.env.PATH}`, HOME: cwd, CHANGEWELL_PORT: '0', CHANGEWELL_PEER_PORT: '0' }
     const shell = (line: string, more = {}): RunningCommand => (
       start(t, [`exec ${line}`], { ...settings, ...more }, { program: ['sh', '-c'], cwd }))
-    t.equal(commands.length, 6)
-    const [serve, load, run, protect, put, get] = commands as [string, string, string, string, string, string]
+    t.equal(examples.length, 7)
+    const [create, put, feed, run, protect, typo, get] = examples as [Example, Example, Example, Example, Example, Example, Example]
 
-    const url = /"url":"([^"]+)"/.exec(await shell(serve).waitForOutput(/node started.*\n/))![1]!
-    const type = (line: string): RunningCommand => shell(line, { CHANGEWELL_URL: url })
+    const url = /"url":"([^"]+)"/.exec(await shell('changewell serve').waitForOutput(/node started.*\n/))![1]!
+    const type = ({ command }: Example): RunningCommand => (
+      shell(command.replace('localhost:9000', url).replace(':8080', `:${port}`), { CHANGEWELL_URL: url }))
     async function isCurrent (): Promise<boolean> {
       const { consumers } = await (await fetch(`${url}/tenants/shop/consumers`)).json() as ConsumerList
-      return consumers.map(({ state }) => state).join() === 'current'
+      return consumers.map(({ state, readiness }) => `${state} ${readiness?.state}`).join() === 'current ready'
     }
-    matches(t, await type(load).ended, { code: 0, stderr: '' })
+    matches(t, await type(create).ended, { code: 0 })
+    matches(t, await type(put).ended, { code: 0 })
+    matches(t, await type(feed).waitForOutput(/\n/), patternOf(feed.output))
+
     const service = type(run)
     await waitFor(isCurrent, 'the program')
     matches(t, await type(protect).ended, { code: 0 })
-    matches(t, await type(put).ended, { code: 4, stderr: patternOf(failure) })
-    matches(t, await type(get).ended, { code: 0, stdout: '"UTC"\n' })
+    matches(t, await type(typo).ended, { code: 4, stderr: patternOf(typo.output) })
+    matches(t, await type(get).ended, { code: 0, stdout: `${get.output}\n` })
     await service.waitForOutput(/Berln\nUTC\n$/)
     await waitFor(isCurrent, 'the program with the good value')
-
-    const [request = '', change = ''] = feed.slice('$ '.length).replace('localhost:9000', url).split('\n')
-    matches(t, await type(request).waitForOutput(/\n/), patternOf(change))
 
     t.equal(service.child.exitCode, null, 'the program still runs')
     service.child.kill('SIGTERM')
