@@ -39,13 +39,10 @@ async function startEarlyServer (t: Test): Promise<string> {
   return address.exec(output)![0]
 }
 
-t.test('lists exactly the tested servers in the compatibility table', async (t) => {
-  const rows = [...upgrades.matchAll(/^\| (\S+) \| (.+) and later \|$/gm)]
-    .map(([, library, server]) => [library, server])
+t.test('names exactly the tested libraries and servers in the manual', async (t) => {
   const [release, date] = upgrades.split('\n').find((line) => line.includes(firstRollingRelease))!.match(/[\d.-]+/g)!
-  const oldest = `${release} of ${date}`
-  const libraries = ['0.1', '0.2', '0.3', '0.4', version.replace(/\.\d+$/, '')]
-  t.strictSame(rows, libraries.map((library) => [library, oldest]))
+  const [, newest, oldest] = /^The libraries 0\.1 to (\S+) work with servers of (.+?) and later\./m.exec(upgrades) ?? []
+  t.strictSame([newest, oldest], [version.replace(/\.\d+$/, ''), `${release} of ${date}`])
 })
 
 t.test('reports errors with a server from before the libraries', { skip }, async (t) => {
