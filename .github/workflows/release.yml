@@ -87,8 +87,8 @@ jobs:
             sed -E "s,\]\(([^):]+)\),]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/\1),g" |
             gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file - artifacts/*
 
-  # npm and PyPI must first trust this workflow as the publisher of the packages.
-  registries:
+  # npm and PyPI must first trust this workflow. Each has its own job, so a failure of one does not stop the other.
+  npm:
     if: vars.publish_to_registries == 'true'
     needs: github
     runs-on: ubuntu-24.04
@@ -101,9 +101,30 @@ jobs:
           name: artifacts
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
-      - run: |
-          for name in changewell changewell-client; do npm publish --access public "./$name-${GITHUB_REF_NAME#v}.tgz"; done
-          mkdir dist
-          mv ./*.whl dist
+          # Trusted publishing needs npm 11.5.1, which the first releases of Node.js 24 lack.
+          node-version: ^24.8.0
+      - name: Publish the files that npm does not have yet
+        run: |
+          version=${GITHUB_REF_NAME#v}
+          publish() {
+            published=$(npm view "$1@$version" dist.integrity || true)
+            if [ "$published" != "sha512-$(openssl dgst -sha512 -binary "$2" | base64 --wrap 0)" ]; then
+              npm publish --access public "./$2"
+            fi
+          }
+          publish changewell "changewell-$version.tgz"
+          publish @changewell/client "changewell-client-$version.tgz"
+
+  pypi:
+    if: vars.publish_to_registries == 'true'
+    needs: github
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    permissions:
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: artifacts
+      - run: mkdir dist && mv ./*.whl dist
       - uses: pypa/gh-action-pypi-publish@release/v1
