@@ -6,11 +6,12 @@ import { mavenRepository, micronautJars, nimbusJars, springBootJars, springConsu
 import { commonJsTools, nodeFlagd, nodeFrameworks } from './npm.ts'
 import type { Preparation } from './preparation.ts'
 import { pythonFlagd } from './python.ts'
-import { previousBuild, version1Build, version2Build, version3Build } from './releases.ts'
+import { previousBuild, version1Build, version2Build, version3Build, version4Build } from './releases.ts'
 
 /** The lists run in parallel. Each tool has one list, because Maven does not lock its cache. */
 const ecosystem = [
-  [previousBuild, version3Build, version2Build, version1Build, nodeFrameworks, nodeFlagd, commonJsTools, pythonFlagd],
+  [previousBuild, version4Build, version3Build, version2Build, version1Build, nodeFrameworks, nodeFlagd, commonJsTools,
+    pythonFlagd],
   [nimbusJars, springConsulJars, micronautJars, mavenRepository, ...Object.values(springBootJars),
     ...Object.values(actuatorJars)],
   [goLibraries, consulPrograms, goFlagd],
@@ -31,7 +32,8 @@ for (const { missing, command } of languages) {
 
 /** Continues after a failure, so that a missing tool affects only its own tests. */
 async function prepare (preparations: Preparation[]): Promise<void> {
-  for (const preparation of preparations.filter(({ isComplete }) => !isComplete)) {
+  for (const preparation of preparations) {
+    if (preparation.isComplete) continue
     const start = performance.now()
     try {
       await preparation.create()

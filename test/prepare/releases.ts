@@ -6,10 +6,11 @@ import { Preparation, shell } from './preparation.ts'
 
 export const previousBuild = buildOf(previousRelease)
 
-/** The last releases with the cluster versions 1, 2 and 3. */
+/** The last releases with the cluster versions 1 to 4. */
 export const version1Build = buildOf(firstRollingRelease)
 export const version2Build = buildOf('0361dce1')
 export const version3Build = buildOf('9dd6d10d')
+export const version4Build = buildOf('b10df2c8')
 
 /** A checkout of a commit, built with its own dependencies and its own build script. */
 function buildOf (commit: string): Preparation {

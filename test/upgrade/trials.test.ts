@@ -1,38 +1,87 @@
-/* Rollouts with percentages that release 0.4.0 has started, under a new leader. */
+/* Rollouts with percentages that release 0.4.0 has started, while its nodes are replaced one by one. */
 import t, { type Test } from 'tap'
 import { openReplica } from '../../clients/node/src/index.ts'
-import { previousBuild } from '../prepare/releases.ts'
+import { supportedClusterVersion } from '../../model/cluster-version.ts'
+import { version4Build } from '../prepare/releases.ts'
+import { startEndpoint } from '../rollouts/endpoint.ts'
 import { program } from '../support/build.ts'
-import { Cluster, type ClusterNode } from '../support/cluster/cluster.ts'
-import { freePort } from '../support/free-port.ts'
+import type { Cluster, ClusterNode } from '../support/cluster/cluster.ts'
 import { matches } from '../support/matches.ts'
 import { programIn } from '../support/release.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { send } from './features-in-use.ts'
-import { makeLeader, restartWith, waitForVersion } from './steps.ts'
+import { startOldService, type OldService } from './old-service.ts'
+import { makeLeader, restartWith, startThreeNodes, waitForVersion } from './steps.ts'
 
-const { folder: release, missing: skip } = previousBuild
+const { folder: release, missing: skip } = version4Build
+const old = programIn(release)
 
 t.test('finishes and aborts rollouts before and after the cluster version rises', { skip }, async (t) => {
-  const cluster = new Cluster(t, {}, programIn(release))
-  const a = await cluster.add({ CHANGEWELL_PORT: String(await freePort()) })
-  const b = await cluster.add({ CHANGEWELL_PORT: String(await freePort()), CHANGEWELL_JOIN: a.proxy.address })
-  await cluster.settled()
+  const cluster = await startThreeNodes(t, old)
+  const [a, b, c] = cluster.nodes as [ClusterNode, ClusterNode, ClusterNode]
   await waitForVersion(cluster, 4)
-  const [before, after] = await Promise.all([startPair(t, cluster, 'before'), startPair(t, cluster, 'after')])
+  // The steps below choose the leader. The load of the starting instances must not replace it.
+  await send(a, 'PUT', '/cluster/settings', { electionMs: 10_000 })
+  await makeLeader(a)
+  const [before, after, shop, billing] = await Promise.all([
+    startPair(t, cluster, 'before'),
+    startPair(t, cluster, 'after'),
+    startOldService(t, cluster, { old, tenant: 'shop', count: 4 }),
+    startOldService(t, cluster, { old, tenant: 'billing', count: 2 }),
+  ])
+  const running = await startLongRollout(t, a, shop)
+
+  await restartWith(b, program())
+  await t.test('while the release leads', (t) => rollOutBadValue(t, a, billing, 'bad-1'))
 
   await restartWith(a, program())
-  await makeLeader(a)
-  await t.test('while a node runs the release', async (t) => {
-    await before.end(t, { returning: undefined })
+  await makeLeader(b)
+  await t.test('while a follower runs the release', async (t) => {
+    await Promise.all([before.end(t, { returning: undefined }), rollOutBadValue(t, c, billing, 'bad-2')])
     t.equal((await a.view()).clusterVersion, 4)
     await t.resolves(cluster.checksum(), 'both releases store the same')
   })
 
-  await restartWith(b, program())
-  await waitForVersion(cluster, 5)
-  await t.test('after the upgrade', (t) => after.end(t, { returning: 2 }))
+  await restartWith(c, program())
+  await waitForVersion(cluster, supportedClusterVersion)
+  await t.test('after the upgrade', async (t) => {
+    await Promise.all([after.end(t, { returning: 2 }), running.end(t)])
+  })
 })
+
+/**
+ * Starts a rollout that runs without the help of a person. The health check of its last stage has no result before
+ * `end`, so the rollout outlasts the upgrade on a slow computer too.
+ */
+async function startLongRollout (t: Test, node: ClusterNode, service: OldService) {
+  let status = 404
+  const url = await startEndpoint(t, (_, response) => response.writeHead(status).end())
+  await send(node, 'PUT', '/cluster/settings', { healthChecks: [{ name: 'upgraded', url, timeoutMs: 60_000 }] })
+  const path = await service.rollOut('new', [
+    { ring: '25%', seconds: 20 }, { ring: '50%', seconds: 20 }, { ring: '75%', seconds: 1, check: 'upgraded' },
+  ])
+  await until(node, path, ({ stages }) => stages[0].state === 'baking')
+
+  async function end (t: Test): Promise<void> {
+    t.equal(await service.stored(), 'old', 'the last write follows the upgrade')
+    status = 200
+    const ended = await until(node, path, ({ state, verdict }) => state === 'aborted' || verdict !== undefined)
+    const passed = { state: 'passed' }
+    matches(t, ended, { state: 'applied', verdict: { result: 'good' }, stages: [passed, passed, passed] })
+    t.equal(await service.stored(), 'new')
+    t.strictSame(service.starts(), Array(4).fill('old new'), 'each instance has restarted once')
+  }
+  return { end }
+}
+
+async function rollOutBadValue (t: Test, node: ClusterNode, service: OldService, value: string): Promise<void> {
+  const path = await service.rollOut(value, [{ ring: '50%', seconds: 3600 }])
+  await waitFor(() => service.starts().some((values) => values.includes(value)), `a canary with ${value}`, 120)
+  await until(node, path, ({ state }) => state === 'aborted')
+  await waitFor(() => service.starts().every((values) => values.endsWith('old')), 'the earlier value', 120)
+  t.equal(service.starts().filter((values) => values.includes(value)).length, 1, 'only the canary had the bad value')
+  t.equal(await service.stored(), 'old')
+}
 
 /** Starts a rollout that a person holds in its stage, and one that bakes for longer than the test. */
 async function startPair (t: Test, cluster: Cluster, name: string) {
