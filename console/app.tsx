@@ -19,7 +19,6 @@ const ChangesPage = lazy(async () => (await import('./pages/changes.tsx')).Chang
 const ComparePage = lazy(async () => (await import('./pages/compare.tsx')).ComparePage)
 const LeasesPage = lazy(async () => (await import('./pages/leases.tsx')).LeasesPage)
 const OperationsPage = lazy(async () => (await import('./pages/operations.tsx')).OperationsPage)
-const OverviewPage = lazy(async () => (await import('./pages/overview.tsx')).OverviewPage)
 const ProposalPage = lazy(async () => (await import('./pages/proposal.tsx')).ProposalPage)
 const ProposalsPage = lazy(async () => (await import('./pages/proposals.tsx')).ProposalsPage)
 const ServicePage = lazy(async () => (await import('./pages/service.tsx')).ServicePage)
@@ -107,7 +106,7 @@ function WithProtections ({ children }: { children: ComponentChildren }) {
 const signInLink = link(['sign-in'])
 
 function Page ({ route: { path: [name, ...rest], query } }: { route: Route }) {
-  if (name === undefined) return <OverviewPage />
+  if (name === undefined) return <ServicesPage />
   if (name === 'services') return rest[0] === undefined ? <ServicesPage /> : <ServicePage key={rest.join('/')} name={rest.join('/')} query={query} />
   if (name === 'data') return <DataPage path={rest} />
   if (name === 'compare') return <ComparePage path={rest} query={query} />

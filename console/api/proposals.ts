@@ -72,6 +72,6 @@ export function isActive (proposal: ProposalSummary): boolean {
   return proposal.state === 'open' || proposal.state === 'outdated' || isRolling(proposal) || proposal.isWatched === true
 }
 
-export function isRolling ({ state }: ProposalSummary): boolean {
+export function isRolling ({ state }: Pick<ProposalSummary, 'state'>): boolean {
   return state === 'running' || state === 'paused'
 }

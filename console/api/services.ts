@@ -2,6 +2,7 @@
  * Finds the services in the names of tenants. The cluster knows only tenants, so the usual names of environments
  * distinguish the two layouts: `acme/production/checkout` and `acme/checkout/production`.
  */
+import { groupBy } from '../../lib/group-by.ts'
 import type { Tenant } from '../../presentation/responses.ts'
 
 export type NamedTenant = Pick<Tenant, 'name' | 'ring'>
@@ -86,6 +87,11 @@ export function rootsOf ({ root, environments }: Service): string[] {
   return root === undefined ? environments.map(({ tenant }) => tenant) : [root]
 }
 
+/** Returns the environments of a service, production first. A service without any is its own, nameless one. */
+export function environmentsOf ({ id, environments }: Service): Service['environments'] {
+  return environments.length === 0 ? [{ name: '', tenant: id }] : environments.toReversed()
+}
+
 /** Finds a service by its id, or by a tenant inside it. */
 export function findService (services: readonly Service[], name: string): Service | undefined {
   return services.find((service) => service.id === name || rootsOf(service).some((root) => `${name}/`.startsWith(`${root}/`)))
@@ -102,6 +108,17 @@ export function byStage (a: string, b: string): number {
 
 export function parentOf (tenant: string): string {
   return tenant.slice(0, Math.max(0, tenant.lastIndexOf('/')))
+}
+
+/** Returns the ancestors of a tenant from the top down, and then the tenant. */
+export function lineOf (tenant: string): string[] {
+  return tenant.split('/').map((_, at, segments) => segments.slice(0, at + 1).join('/'))
+}
+
+/** Groups items by the one of `tops` that contains their tenant. The other items have the key undefined. */
+export function groupByTop<Item extends { tenant: string }> (items: Item[], tops: string[]): Map<string | undefined, Item[]> {
+  const known = new Set(tops)
+  return groupBy(items, ({ tenant }) => lineOf(tenant).findLast((name) => known.has(name)))
 }
 
 function lastSegmentOf (tenant: string): string {

@@ -1,61 +1,136 @@
 import { useMemo, useState } from 'preact/hooks'
-import { countText, numberText } from '../../lib/amounts.ts'
-import { countConditions, type ConsumerList } from '../../model/consumer.ts'
-import { get } from '../api/call.ts'
-import { useLoaded } from '../api/load.ts'
-import { rootsOf, servicesOf, type Service } from '../api/services.ts'
+import { numberText } from '../../lib/amounts.ts'
+import { conditionOf, gapsOf, type ConsumerList } from '../../model/consumer.ts'
+import { findFaults } from '../../presentation/cluster-faults.ts'
+import type { Tenant, TenantPage } from '../../presentation/responses.ts'
+import { ApiError, get } from '../api/call.ts'
+import { useCaller } from '../api/caller.ts'
+import { readCluster } from '../api/cluster.ts'
+import { useLoaded, type Loaded } from '../api/load.ts'
+import { useProtections } from '../api/protections.ts'
+import { rootsMax } from '../api/reached.ts'
+import { environmentsOf, groupByTop, parentOf, servicesOf } from '../api/services.ts'
 import { useTenants } from '../api/tenants.ts'
-import { brokenCountOf, ConsumerCounts, Gaps, totalOf } from '../parts/consumers.tsx'
+import { Gaps, totalOf } from '../parts/consumers.tsx'
 import { FirstStep } from '../parts/first-step.tsx'
-import { Failure } from '../parts/notice.tsx'
+import { Failure, Notice, Warnings } from '../parts/notice.tsx'
 import { link } from '../parts/route.ts'
+import { noActivity, readActivity } from './services/activity.ts'
+import { Attention } from './services/attention.tsx'
+import { compareWithGit, type GitComparison } from './services/git.ts'
+import { freezesOf, rolloutsOf, toneOf, tones, type Row } from './services/row.ts'
+import { ServiceTable, type Coverage } from './services/table.tsx'
 
-/** Each of these requests asks all nodes. */
+/** The list of instances and the state of the cluster each ask all nodes. */
 const updateSeconds = 10
+const gitSeconds = 30
 const shownMax = 200
 
-/** All services that the caller can read, with the states of their instances. */
+/** The first page: what waits for the caller, and one row for each environment of each service. */
 export function ServicesPage () {
-  const { items, isComplete, error } = useTenants()
-  const services = useMemo(() => isComplete ? servicesOf(items) : [], [items, isComplete])
+  const { admin, read } = useCaller()
+  const [attempt, setAttempt] = useState(0)
+  const { items, isComplete, error } = useTenants([attempt])
+  return (
+    <>
+      {admin && <ClusterFaults />}
+      {read.length > 0 && <Failure error={error} />}
+      {(read.length === 0 || (isComplete && items.length === 0)) && <Empty onTenant={() => setAttempt(attempt + 1)} />}
+      {isComplete && items.length > 0 && <Services tenants={items} />}
+    </>
+  )
+}
+
+/** Shows the first step until the caller sees a tenant. */
+function Empty ({ onTenant }: { onTenant: () => void }) {
+  useLoaded(async (signal) => {
+    if ((await get<TenantPage>('tenants?limit=1', signal, { isBackground: true })).tenants.length > 0) onTenant()
+  }, [], 3)
+  return <FirstStep />
+}
+
+function Services ({ tenants }: { tenants: readonly Tenant[] }) {
+  const { services, environments, readable, roots } = useMemo(() => {
+    const services = servicesOf(tenants)
+    const readable = new Set(tenants.map(({ name }) => name))
+    const roots = [...readable].filter((name) => !readable.has(parentOf(name)))
+    return { services, environments: services.flatMap(environmentsOf).map(({ tenant }) => tenant), readable, roots }
+  }, [tenants])
+  const seesAll = useCaller().read.includes('*')
+  const protections = useProtections()
   const consumers = useLoaded((signal) => get<ConsumerList>('consumers?limit=2000', signal), [], updateSeconds)
-  const list = consumers.error === undefined ? consumers.value : undefined
+  const activity = useLoaded((signal) => readActivity(seesAll ? [] : roots, signal), [], updateSeconds)
+  const known = activity.value ?? noActivity
+  // The start and the end of a rollout change the comparison.
+  const activeIds = [...known.active, ...known.partial].map(({ id, state }) => id + state).join()
+  const git = useLoaded((signal) => compareWithGit(environments, readable, signal), [activeIds], gitSeconds)
   const [search, setSearch] = useState('')
-  const found = services.filter(({ id }) => id.toLowerCase().includes(search.toLowerCase()))
-  if (isComplete && items.length === 0) return <FirstStep />
+
+  const list = consumers.error === undefined ? consumers.value : undefined
+  const instancesIn = groupByTop(list?.consumers ?? [], environments)
+  function rowOf ({ name, tenant }: Pick<Row, 'name' | 'tenant'>): Row {
+    const instances = instancesIn.get(tenant) ?? []
+    return {
+      name,
+      tenant,
+      instances,
+      rollouts: rolloutsOf(tenant, instances, known),
+      freezes: freezesOf(tenant, protections.list),
+      git: git.error === undefined ? git.value?.states.get(tenant) : { text: 'Unknown' },
+    }
+  }
+  const groups = services.filter(({ id }) => id.toLowerCase().includes(search.toLowerCase())).map((service) => {
+    const rows = environmentsOf(service).map(rowOf)
+    return { service, rows, rank: Math.min(...rows.map((row) => tones.indexOf(toneOf(row)))) }
+  }).sort((a, b) => a.rank - b.rank)
+
   return (
     <>
       <div class='heading'>
-        <h1>Services {isComplete && <span class='count'>{numberText(services.length)}</span>}</h1>
+        <h1>Services <span class='count'>{numberText(services.length)}</span></h1>
         <input
           type='search' class='service-search' aria-label='Search services' placeholder='Search services'
           value={search} onInput={({ currentTarget }) => setSearch(currentTarget.value)}
         />
       </div>
-      <Failure error={error ?? consumers.error} />
+      <Failure error={consumers.error ?? activity.error} />
+      {protections.error !== undefined && <Notice kind='warning'>The list of freezes can be outdated. {protections.error.message}</Notice>}
       {list !== undefined && <Gaps list={list} />}
-      {list !== undefined && totalOf(list) > list.consumers.length && (
-        <p class='hint muted'>The numbers cover {countText(list.consumers.length, 'instance')} of {numberText(totalOf(list))}, those with problems first.</p>
+      {!seesAll && roots.length > rootsMax && (
+        <Notice kind='warning'>Your roles cover more than {rootsMax} separate tenants, so rollouts of their defaults can be missing.</Notice>
       )}
-      {isComplete && found.length === 0 && <p class='panel empty'>No service has this name.</p>}
-      <ul class='services' aria-label='Services'>
-        {found.slice(0, shownMax).map((service) => <Card key={service.id} service={service} list={list} />)}
-      </ul>
-      {found.length > shownMax && <p class='muted'>To find the other {numberText(found.length - shownMax)}, search for a name.</p>}
+      <GitNotice {...git} />
+      {search === '' && <Attention activity={known} instances={list?.consumers ?? []} services={services} />}
+      {groups.length === 0
+        ? <p class='panel empty'>No service has this name.</p>
+        : <ServiceTable groups={groups.slice(0, shownMax)} coverage={coverageOf(consumers)} hasGit={(git.value?.states.size ?? 0) > 0} />}
+      {groups.length > shownMax && <p class='muted'>To find the other {numberText(groups.length - shownMax)}, search for a name.</p>}
     </>
   )
 }
 
-function Card ({ service, list }: { service: Service, list: ConsumerList | undefined }) {
-  const roots = rootsOf(service)
-  const isOwn = (tenant: string): boolean => roots.some((root) => `${tenant}/`.startsWith(`${root}/`))
-  const counts = countConditions(list?.consumers.filter(({ tenant }) => isOwn(tenant)) ?? [])
-  return (
-    <li>
-      <a class={`panel ${brokenCountOf(counts) > 0 ? 'troubled' : ''}`} href={link(['services', service.id])}>
-        <span class='labelled'><b>{service.name}</b> <ConsumerCounts counts={counts} /></span>
-        <small class='muted'>{[service.id, service.environments.map(({ name }) => name).join(', ')].filter(Boolean).join(' · ')}</small>
-      </a>
-    </li>
-  )
+function coverageOf ({ value, error }: Loaded<ConsumerList>): Coverage {
+  if (error !== undefined) return 'unknown'
+  if (value === undefined) return 'loading'
+  if (gapsOf(value).length > 0) return 'unknown'
+  if (totalOf(value) === value.consumers.length) return 'all'
+  // The node lists those with problems first.
+  return value.consumers.some((each) => conditionOf(each) === 'current') ? 'problems' : 'unknown'
+}
+
+function GitNotice ({ value, error }: Loaded<GitComparison>) {
+  // During an upgrade, a load balancer can send the request to a node of 0.4.0.
+  if (error instanceof ApiError && ['ROUTE_NOT_FOUND', 'CLUSTER_VERSION_TOO_LOW'].includes(error.code)) return null
+  const { gaps = [], others = [] } = error === undefined ? value ?? {} : { gaps: [error.message] }
+  const warnings = others.map(({ tenant, text }) => `${tenant} differs from Git: ${text}.`)
+  if (gaps.length > 0) warnings.unshift(`The comparison with Git is incomplete. ${gaps.join(' ')}`)
+  return <Warnings warnings={warnings} />
+}
+
+/** Sends an administrator to Operations if a node has a problem. */
+function ClusterFaults () {
+  const { value } = useLoaded((signal) => readCluster({ admin: true }, signal), [], updateSeconds)
+  const [fault] = value === undefined ? [] : findFaults(value.cluster.leader, value.nodes)
+  if (fault === undefined) return null
+  return <Notice kind='warning'><b>{fault.problem}</b> <a class='inline' href={link(['operations'])}>Show the nodes</a></Notice>
 }

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import { canWrite, useCaller } from '../api/caller.ts'
+import { lineOf } from '../api/services.ts'
 import { submitChanges } from '../api/submission.ts'
 import { Failure } from './notice.tsx'
 import { link } from './route.ts'
@@ -37,11 +38,10 @@ function NewService () {
   const onSubmit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
     const tenant = String(new FormData(event.currentTarget as HTMLFormElement).get('tenant')).trim()
-    const path = tenant.split('/').map((_, at, segments) => segments.slice(0, at + 1).join('/'))
     setBusy(true)
     try {
       await submitChanges([
-        ...path.map((name) => ({ type: 'tenant-create' as const, tenant: name })), { type: 'collection-create', tenant, collection },
+        ...lineOf(tenant).map((name) => ({ type: 'tenant-create' as const, tenant: name })), { type: 'collection-create', tenant, collection },
       ], {})
       location.hash = link(['data', tenant, collection])
     } catch (reason) {

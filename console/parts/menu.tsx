@@ -2,9 +2,11 @@ import { useEffect, useRef } from 'preact/hooks'
 import type { Caller } from '../../presentation/responses.ts'
 import { link } from './route.ts'
 
-const daily = { '': 'Overview', services: 'Services', data: 'Data', proposals: 'Proposals', changes: 'Changes' }
+const daily = { '': 'Services', data: 'Data', proposals: 'Proposals', changes: 'Changes' }
 
 const rare = { compare: 'Compare', search: 'Search', leases: 'Leases', access: 'Access', operations: 'Operations' }
+
+const aliases = new Map([['services', ''], ['rollouts', 'proposals']])
 
 /** @param page the first name in the current address */
 export function Menu ({ caller, page }: { caller: Caller, page: string }) {
@@ -21,7 +23,7 @@ export function Menu ({ caller, page }: { caller: Caller, page: string }) {
     more.current!.open = false
     more.current!.querySelector('summary')!.focus()
   }
-  const current = page === 'rollouts' ? 'proposals' : page
+  const current = aliases.get(page) ?? page
   const offered = (pages: Record<string, string>) => Object.entries(pages).filter(([name]) => isOffered(name, caller))
   const linksTo = (pages: Record<string, string>) => offered(pages).map(([name, title]) => (
     <a key={name} href={link(name === '' ? [] : [name])} aria-current={name === current ? 'page' : undefined}>

@@ -8,7 +8,7 @@ export default [
   'cli/commands/{access,agent,backup,cluster,copy,data,data/notices,locks,node,node/demo,rollouts,schema,secrets}',
   'clients/{node,node/src,node/src/disk}',
   'console/{api,manual,pages,parts,parts/flag,parts/sso,parts/text}',
-  'console/pages/{access,changes,collection,compare,operations,overview,proposal,service}',
+  'console/pages/{access,changes,collection,compare,operations,proposal,service}',
   'discovery/kubernetes',
   'formats/{backup,config,config/edit,config/parse,config/render}',
   'lib/{disk,pacing}',

@@ -1,0 +1,113 @@
+import type { ComponentChildren } from 'preact'
+import { numberText } from '../../../lib/amounts.ts'
+import { groupBy } from '../../../lib/group-by.ts'
+import { conditionOf, probeFailureOf, type Consumer } from '../../../model/consumer.ts'
+import type { ProposalSummary } from '../../../presentation/responses.ts'
+import { findService, type Service } from '../../api/services.ts'
+import { Details } from '../../parts/details.tsx'
+import { ProposalList } from '../../parts/proposal-list.tsx'
+import { ReachedRolloutCard } from '../../parts/reached-rollout.tsx'
+import { link } from '../../parts/route.ts'
+import type { Activity } from './activity.ts'
+import { isFailing } from './row.ts'
+
+/** More would push the services off the screen. */
+const shownMax = 2
+
+interface Props {
+  activity: Activity
+  instances: Consumer[]
+  services: Service[]
+}
+
+/** What waits for the caller, and what has gone wrong. Shows nothing on a quiet day. */
+export function Attention ({ activity: { active, recent, partial }, instances, services }: Props) {
+  const programs = [...groupBy(instances.filter(isFailing), programOf).values()]
+  const stopped = partial.filter(({ state }) => state !== 'running')
+  return (
+    <div class='attention'>
+      <Proposals title='Waiting for you' proposals={active.filter(needsCaller)} />
+      <Section title='Failing instances' items={programs}>
+        {(shown) => (
+          <ul class='panel items'>
+            {shown.map((failing) => (
+              <Program key={programOf(failing[0]!)} failing={failing} services={services} />
+            ))}
+          </ul>
+        )}
+      </Section>
+      <Proposals
+        title='Harmful in the last day'
+        proposals={recent.filter(({ verdict }) => verdict?.result === 'bad')}
+      />
+      <Proposals
+        title='Taken back in the last day'
+        proposals={recent.filter(({ state }) => state === 'aborted')}
+      />
+      <Section title='Rollouts that reach your tenants' items={stopped}>
+        {(shown) => shown.map((each) => <ReachedRolloutCard key={each.id} rollout={each} />)}
+      </Section>
+    </div>
+  )
+}
+
+interface SectionProps<Item> {
+  title: string
+  items: Item[]
+  children: (shown: Item[]) => ComponentChildren
+}
+
+function Section<Item> ({ title, items, children }: SectionProps<Item>) {
+  if (items.length === 0) return null
+  const rest = items.slice(shownMax)
+  return (
+    <section aria-label={title}>
+      <h2>{title}</h2>
+      {children(items.slice(0, shownMax))}
+      {rest.length > 0 && (
+        <Details summary={`${numberText(rest.length)} more`}>{children(rest)}</Details>
+      )}
+    </section>
+  )
+}
+
+function Proposals ({ title, proposals }: { title: string, proposals: ProposalSummary[] }) {
+  return (
+    <Section title={title} items={proposals}>
+      {(shown) => <ProposalList label={title} proposals={shown} />}
+    </Section>
+  )
+}
+
+function Program ({ failing, services }: { failing: Consumer[], services: Service[] }) {
+  const first = failing[0]!
+  const { name, tenant, instance, rejected } = first
+  const service = findService(services, tenant)
+  const path = service === undefined ? ['data', tenant] : ['services', service.id]
+  const condition = conditionOf(first)
+  const others = failing.length > 1 ? ` and ${numberText(failing.length - 1)} more` : ''
+  return (
+    <li>
+      <a class='proposal-row' href={link(path)}>
+        <span class='pill tone-bad'>{condition}</span>
+        <span class='proposal-text'>
+          <span><b>{name}</b> <span class='muted'>in {tenant}</span></span>
+          <span class='excerpt'>
+            {condition === 'unready' ? probeFailureOf(first) : rejected?.reason}
+          </span>
+          {instance !== '' && <span class='muted'>{instance}{others}</span>}
+        </span>
+      </a>
+    </li>
+  )
+}
+
+function programOf ({ tenant, name }: Consumer): string {
+  return JSON.stringify([tenant, name])
+}
+
+function needsCaller ({ state, actions }: ProposalSummary): boolean {
+  // Only its author can withdraw or renew it.
+  if (state === 'outdated') return actions.includes('withdraw')
+  return actions.includes(state === 'paused' ? 'abort' : 'approve')
+}
