@@ -29,22 +29,25 @@ const shownMax = 200
 /** The first page: what waits for the caller, and one row for each environment of each service. */
 export function ServicesPage () {
   const { admin, read } = useCaller()
-  const [attempt, setAttempt] = useState(0)
-  const { items, isComplete, error } = useTenants([attempt])
   return (
     <>
       {admin && <ClusterFaults />}
-      {read.length > 0 && <Failure error={error} />}
-      {(read.length === 0 || (isComplete && items.length === 0)) && <Empty onTenant={() => setAttempt(attempt + 1)} />}
-      {isComplete && items.length > 0 && <Services tenants={items} />}
+      {read.length === 0 ? <FirstStep /> : <Tenants />}
     </>
   )
+}
+
+function Tenants () {
+  const [attempt, setAttempt] = useState(0)
+  const { items, isComplete, error } = useTenants([attempt])
+  if (!isComplete) return <Failure error={error} />
+  return items.length === 0 ? <Empty onTenant={() => setAttempt(attempt + 1)} /> : <Services tenants={items} />
 }
 
 /** Shows the first step until the caller sees a tenant. */
 function Empty ({ onTenant }: { onTenant: () => void }) {
   useLoaded(async (signal) => {
-    if ((await get<TenantPage>('tenants?limit=1', signal, { isBackground: true })).tenants.length > 0) onTenant()
+    if ((await get<TenantPage>('tenants?limit=1', signal)).tenants.length > 0) onTenant()
   }, [], 3)
   return <FirstStep />
 }
