@@ -21,14 +21,22 @@ test('a team that can read only its service', { skip: without('chromium') }, asy
   })
   const page = await openPage(t, url, '', { extraHTTPHeaders: bearer('team') })
 
-  await t.test('sees inherited changes and rollouts on the first page, and opens a change', async (t) => {
-    const recent = page.getByRole('region', { name: 'Changed in your tenants' })
-    await recent.getByText('EMERGENCY: <b>database</b> overloaded').waitFor()
-    await recent.getByText('STAGES SKIPPED by ann').waitFor()
+  await t.test('sees the rollouts of defaults and its failing instance on the first page', async (t) => {
     const rollouts = page.getByRole('region', { name: 'Rollouts that reach your tenants' })
     await rollouts.getByText('aborted').waitFor()
-    t.strictSame(await rollouts.locator('code').allTextContents(), ['env › RETRIES', 'env › POOL'])
-    await checkAccessibility(t, page, 'overview')
+    t.strictSame(await rollouts.locator('code').allTextContents(), ['env › POOL'])
+    await page.getByRole('region', { name: 'Failing instances' }).getByText('too short').waitFor()
+    const row = page.getByRole('row').filter({ hasText: 'No known difference' })
+    await row.waitFor()
+    t.match(await row.textContent(), /^checkout acme\/\*\/checkoutproduction1 rejected.*Rolling out Retry moreNo known/)
+    await checkAccessibility(t, page, 'services')
+  })
+
+  await t.test('sees inherited changes on the page of its service, and opens a change', async (t) => {
+    await page.getByRole('link', { name: 'acme/*/checkout' }).click()
+    const recent = page.getByRole('region', { name: 'Recent changes' })
+    await recent.getByText('EMERGENCY: <b>database</b> overloaded').waitFor()
+    await recent.getByText('STAGES SKIPPED by ann').waitFor()
     await post('/imports', { changes: [put('acme', 'LATER', 1)], message: 'While the page is open' })
     await recent.getByRole('link', { name: 'While the page is open' }).waitFor()
     await recent.getByRole('link', { name: 'Answer faster' }).click()
@@ -82,11 +90,8 @@ test('a team that can read only its service', { skip: without('chromium') }, asy
   await t.test('sees the value that applies again after the deletion of an override', async (t) => {
     const changes = [put('acme', 'WORKERS', 100), { type: 'delete', tenant: checkout, collection: 'env', key: 'WORKERS' }]
     await post('/imports', { changes, message: 'One default' })
-    await page.goto(`${url}/#/`)
-    const card = page.getByRole('article').filter({ hasText: 'One default' })
-    await card.getByText('then inherits the value of acme').waitFor()
-    await card.getByText(/^\D{0,3}100$/).first().waitFor()
-    await card.getByRole('link', { name: 'One default' }).click()
+    await page.goto(`${url}/#/services/${encodeURIComponent(checkout)}`)
+    await page.getByRole('link', { name: 'One default' }).click()
     await page.getByText('The key then inherits the value of acme.').waitFor()
     t.strictSame((await changedLines(page)).map((line) => line.replace(/\D/g, '')), ['4', '100'])
   })
@@ -99,9 +104,6 @@ test('a team that can read only its service', { skip: without('chromium') }, asy
     const ann = await openPage(t, url, `changes?tenant=${production}`, { extraHTTPHeaders: bearer('ann') })
     await ann.getByText(`Tenants with a history limit lack changes up to revision ${until}.`).waitFor()
     await ann.getByRole('listitem').filter({ hasText: 'EMERGENCY' }).getByRole('link', { name: 'CACHE' }).click()
-    await ann.getByRole('status').getByText('EMERGENCY: <b>database</b> overloaded').waitFor()
-    await ann.getByRole('link', { name: 'Overview' }).click()
-    await ann.getByRole('region', { name: 'Changed in your tenants' }).getByText('EMERGENCY').waitFor()
-    t.pass()
+    await t.resolves(ann.getByRole('status').getByText('EMERGENCY: <b>database</b> overloaded').waitFor())
   })
 })

@@ -231,6 +231,9 @@ test('protection and freeze', { skip: without('chromium') }, async (t) => {
     await cy.click('Freeze')
     await cy.page.getByLabel('Reason').fill(hostile)
     await cy.click('Freeze')
+    const frozenRow = dee.page.getByRole('row').filter({ hasText: 'Frozen' })
+    t.equal(await frozenRow.locator('q').textContent(), hostile.replace('\u202E', '<U+202E>'))
+    await dee.open(checkout)
     for (const { page, freeze } of [cy, dee, ann]) {
       await freeze.getByText(`${checkout} is frozen`).waitFor()
       t.equal(await freeze.locator('q').textContent(), hostile.replace('\u202E', '<U+202E>'))
@@ -318,7 +321,7 @@ test('protection and freeze', { skip: without('chromium') }, async (t) => {
     let status = 404
     await page.route('**/protections', (route) => route.fulfill({ status, json: { detail: 'No answer.' } }))
     await Promise.all([page.reload(), page.waitForEvent('requestfinished', (each) => each.url().endsWith('/protections'))])
-    await page.getByRole('region', { name: 'Consumers' }).waitFor()
+    await page.getByRole('table', { name: 'Services' }).waitFor()
     t.equal(await page.getByText('No answer.').count(), 0)
     await open(checkout)
     await button('New ring').waitFor()
