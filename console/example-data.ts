@@ -184,7 +184,7 @@ export async function fill (url: string, running: Replica[]): Promise<Record<str
 
   const large = await propose('ann', 'Move to the new databases', services.slice(10, 18).flatMap((name) => (
     puts(production(name), { 'db.url': `postgres://prod-db-2/${name}`, 'db.tls': true }))))
-  const review = await propose('ben', 'Switch to the new payment provider', [
+  const review = await propose('ben', 'Switch the payment provider', [
     ...puts(checkout, { payment: { ...payment, timeoutMs: 15000 }, 'db.pool': 80, 'payment.key': await sealed('payment.key') }),
     { type: 'delete', tenant: checkout, collection: 'config', key: 'legacy-basket' },
   ])

@@ -64,9 +64,12 @@ function Services ({ tenants }: { tenants: readonly Tenant[] }) {
   const consumers = useLoaded((signal) => get<ConsumerList>('consumers?limit=2000', signal), [], updateSeconds)
   const activity = useLoaded((signal) => readActivity(seesAll ? [] : roots, signal), [], updateSeconds)
   const known = activity.value ?? noActivity
+  const isLoading = activity.value === undefined && activity.error === undefined
   // The start and the end of a rollout change the comparison.
   const activeIds = [...known.active, ...known.partial].map(({ id, state }) => id + state).join()
-  const git = useLoaded((signal) => compareWithGit(environments, readable, signal), [activeIds], gitSeconds)
+  const git = useLoaded(async (signal) => (
+    isLoading ? undefined : await compareWithGit(environments, readable, signal)
+  ), [isLoading, activeIds], gitSeconds)
   const [search, setSearch] = useState('')
 
   const list = consumers.error === undefined ? consumers.value : undefined
@@ -121,7 +124,7 @@ function coverageOf ({ value, error }: Loaded<ConsumerList>): Coverage {
   return value.consumers.some((each) => conditionOf(each) === 'current') ? 'problems' : 'unknown'
 }
 
-function GitNotice ({ value, error }: Loaded<GitComparison>) {
+function GitNotice ({ value, error }: Loaded<GitComparison | undefined>) {
   // During an upgrade, a load balancer can send the request to a node of 0.4.0.
   if (error instanceof ApiError && ['ROUTE_NOT_FOUND', 'CLUSTER_VERSION_TOO_LOW'].includes(error.code)) return null
   const { gaps = [], others = [] } = error === undefined ? value ?? {} : { gaps: [error.message] }

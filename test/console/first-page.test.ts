@@ -74,7 +74,7 @@ test('the first page', { skip: without('chromium') }, async (t) => {
 
     await put(production, 'WORKERS', 9)
     await put('acme/shop', 'REGION', 'us')
-    await shows(gitColumn, '1 change outside Git', 'Defaults differ', 'Defaults differ')
+    await shows(gitColumn, '1 change outside Git', 'Not in Git', 'Defaults differ')
     await page.getByText('acme/shop differs from Git: 1 change outside Git.').waitFor()
     await put('acme/shop', 'REGION', 'eu')
 
@@ -84,7 +84,7 @@ test('the first page', { skip: without('chromium') }, async (t) => {
     await request('POST', 'tenants', { name: `${dev}/canary`, ring: true })
     const changes = [{ tenant: dev, collection: 'env', key: 'WORKERS', data: 3 }]
     const { id } = await request('POST', 'imports', { changes, stages: [{ ring: 'canary', seconds: 600 }] })
-    await shows(gitColumn, '1 change left out', 'Not in Git', 'Waits for a rollout')
+    await shows(gitColumn, '1 change left out', 'Not in Git', 'Depends on a rollout')
     await request('POST', `rollouts/${id}/abort`, {})
 
     await putMark(3, gzipSync(' '.repeat(5_000_000)).toString('base64'))

@@ -43,7 +43,7 @@ export async function compareWithGit (
 ): Promise<GitComparison> {
   const roots = [...readable].filter((tenant) => !readable.has(parentOf(tenant)))
   const { items, rollingCount, gaps } = await readLeftOut(roots.slice(0, rootsMax), signal)
-  const managed = await readManaged(environments, readable, signal)
+  const managed = await readManaged(gaps.length === 0 ? environments : [], readable, signal)
   const hasMark = managed.keyCounts.size > 0
   const seesAllTops = roots.every((root) => !root.includes('/'))
   if (seesAllTops && !hasMark && items.length + rollingCount + gaps.length === 0) {
@@ -72,13 +72,13 @@ export async function compareWithGit (
       return { text: 'Not compared' }
     }
     if (gaps.length > 0) return { text: 'Unknown' }
-    if (otherTenants.some((other) => line.includes(other))) return { text: 'Defaults differ' }
     if (line.every((each) => managed.asked.has(each)) && !managed.keyCounts.has(tenant)) {
       return { text: 'Not in Git' }
     }
+    if (otherTenants.some((other) => line.includes(other))) return { text: 'Defaults differ' }
     if (!isComplete || !managed.keyCounts.has(tenant)) return { text: 'No known difference' }
     if (rolling.some((each) => isWithin(each, tenant) || line.includes(each))) {
-      return { text: 'Waits for a rollout' }
+      return { text: 'Depends on a rollout' }
     }
     const names = own.map((each) => `${each.tenant}/${each.collection}`.slice(tenant.length + 1))
     return { text: names.length === 0 ? 'Equals Git' : `Equals Git, except ${listText(names)}` }

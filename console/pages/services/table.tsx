@@ -115,7 +115,7 @@ function Git ({ row: { git }, service }: { row: Row, service: Service }) {
   if (!git?.differs) return <>{git?.text}</>
   return (
     <a href={link(['services', service.id])}>
-      <span class='signal differs tone-warning'>{git.text}</span>
+      <span class='signal unequal tone-warning'>{git.text}</span>
     </a>
   )
 }
