@@ -17,10 +17,13 @@ export function undoRefusalAdvice ({ newState, parts, ancestor }: UndoAdvice, ma
 }
 
 export function undoConflictDetail (conflict: Problems['UNDO_CONFLICT']): string {
-  const { tenant, collection, key, revision, undone, previous, lacksWrite } = conflict
+  const { tenant, collection, key, revision, undone, previous, repeatsValue, lacksWrite } = conflict
   const parts = [['key', key], ['collection', collection], ['tenant', tenant]] as const
   const place = parts.flatMap(([noun, name]) => name === undefined ? [] : `${noun} ${quoted(name)}`).join(' of ')
   const revert = key === undefined ? '' : ` Or discard it together with the write at revision ${undone}: revert the key to revision ${previous}.`
-  return `The later write at revision ${revision} has changed the ${place}. Nothing was written. Undo the later write first.${revert}` +
+  const advice = repeatsValue
+    ? `That write has only repeated the value, so its undo would not help. To discard both writes, revert the key to revision ${previous}.`
+    : `Undo the later write first.${revert}`
+  return `The later write at revision ${revision} has changed the ${place}. Nothing was written. ${advice}` +
     (lacksWrite ? ' Without the role write, this can need a proposal (--propose).' : '')
 }

@@ -113,6 +113,8 @@ export interface Problems {
     revision: number
     undone: number
     previous: number
+    /** The later write has repeated the value of the key, so its undo would leave the conflict. */
+    repeatsValue?: true
     lacksWrite?: true
   }
   PRECONDITION_FAILED: { tenant: string, collection: string, key: string, revision: number }

@@ -80,6 +80,9 @@ const largeBodyLength = 1024 * 1024
 /** Of several URLs, the one that has answered last. Later requests of this process start with it. */
 let preferredUrl = ''
 
+/** The URLs that have answered this process. Their scheme and certificates are thus right. */
+const answeredUrls = new Set<string>()
+
 /** The headers of each request that can write. */
 let writeHeaders: OutgoingHttpHeaders = {}
 
@@ -215,9 +218,8 @@ async function send (
     if (response.statusCode! >= 400) rejection = await errorOf(response)
   } catch (error) {
     const cause = ChangewellError.from(error)
-    const message = isFrozen && options.method !== 'GET'
-      ? `${url} has stopped responding. It may still apply the write. Read the data before you run the command again.`
-      : explainCallFailure((cause.cause ?? cause) as NodeJS.ErrnoException, endpoint)
+    const failure = (cause.cause ?? cause) as NodeJS.ErrnoException
+    const message = explainLoss(failure, url, options.method, isFrozen) ?? explainCallFailure(failure, endpoint)
     throw sourceError ?? Object.assign(new ExplainedError(message), { cause })
   }
   const { statusCode: status = 0, headers } = response
@@ -235,6 +237,17 @@ async function send (
     },
   })
   return { status, headers, body: pipeline(response, received, () => {}) }
+}
+
+/** Explains the loss of a node that was reachable. Returns undefined for other failures. */
+function explainLoss (
+  { code }: NodeJS.ErrnoException, url: string, method: string, isFrozen: boolean
+): string | undefined {
+  const doubt = 'It may still apply the write. Read the data before you run the command again.'
+  if (isFrozen && method !== 'GET') return `${url} has stopped responding. ${doubt}`
+  if (code !== 'ECONNRESET' || !answeredUrls.has(url)) return undefined
+  const advice = method === 'GET' ? 'Try again, or call another node with --url.' : doubt
+  return `${url} closed the connection. ${advice}`
 }
 
 /**
@@ -278,6 +291,7 @@ async function exchange (
   try {
     const response = await keepAlive(http.exchange(node, path, request, pems))
     response.socket.ref()
+    answeredUrls.add(url)
     return response
   } catch (error) {
     throw limit.signal.reason ?? error

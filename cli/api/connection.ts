@@ -93,6 +93,11 @@ export async function endpointOf (url: string, isAnonymous: boolean): Promise<En
   return { ...endpoint, authorization: token === '' ? `Basic ${Buffer.from(user).toString('base64')}` : `Bearer ${token}` }
 }
 
+/** Returns the path of the file from which this process takes its token, or an empty string. */
+export function tokenFileInUse (): string {
+  return merge([...given, profile ?? {}]).tokenFile
+}
+
 function readerOf (path: string): () => Promise<string> {
   const read = tokenReader(path)
   return () => read().catch(({ message }: Error) => { throw new ExplainedError(message) })

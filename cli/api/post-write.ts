@@ -3,7 +3,7 @@ import type { Submitted } from '../../presentation/responses.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import { jsonWith } from '../../model/json/raw-json.ts'
 import type { StageRequest } from '../../model/rollout-record.ts'
-import { RejectedError, type StreamCall } from './call.ts'
+import { isRejection, RejectedError, type StreamCall } from './call.ts'
 import { explainMissingProposals } from './old-node.ts'
 
 export interface SubmitOptions {
@@ -40,7 +40,13 @@ export async function postWrite (
 
 /** Explains the errors of a request about a proposal. */
 export function explainSubmission<Answer> (answer: Promise<Answer>): Promise<Answer> {
-  return answer.catch(explainMissingProposals).catch(explainStages)
+  return answer.catch(explainMissingProposals).catch(explainStages).catch(explainMissingAuth)
+}
+
+function explainMissingAuth (error: unknown): never {
+  if (!isRejection(error, 'AUTH_NOT_ENABLED')) throw error
+  throw new ExplainedError('nothing was proposed, because only authentication can tell the author ' +
+    `from the person who approves. ${error.message}`)
 }
 
 function explainStages (error: unknown): never {

@@ -4,6 +4,7 @@ import type { StageRequest } from '../../model/rollout-record.ts'
 import type { Violations } from '../../model/schema-violation.ts'
 import { authorText } from '../../presentation/author-text.ts'
 import { stagesText } from '../../model/stage-notation.ts'
+import { tokenFileInUse } from '../api/connection.ts'
 import { explainViolations } from './violations.ts'
 
 /** The parts of a problem document that commands use. */
@@ -70,6 +71,9 @@ function explainInLine (problem: ProblemBody, method: string): string | undefine
   const place = `${tenant}/${collection?.replaceAll('/', '%2F')}`
   // The advice has no quotation marks, so the pattern cannot match inside a name.
   const replace = (start: string, text: string): string | undefined => detail?.replace(new RegExp(`${start}[^"]*$`), () => text)
+  if (code === 'UNAUTHENTICATED' && tokenFileInUse() !== '') {
+    return replace(' Send valid credentials', ` Write a valid token to ${tokenFileInUse()}.`)
+  }
   if (Object.hasOwn(advice, code)) return replace(...advice[code]!)
   if (code === 'PLAN_OUTDATED') return 'the data has changed in the meantime, so nothing was written. Run the command again.'
   if (code === 'STAGES_REQUIRED') return explainProtection(problem)

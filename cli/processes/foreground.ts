@@ -41,7 +41,8 @@ export function foregroundOf (pid: number, members: Member[]): number[] {
   // The later commands of a pipeline, such as tee, end with their input.
   let found = children
     .filter((child) => input !== undefined && inputOf(child) === input)
-    // A job in the background can keep the input with `<&0`.
+    // A job in the background can keep the input with `<&0`. Node.js resets ignored signals, so such a
+    // job of bash looks like a command in the foreground, and can get a signal twice.
     .filter((child) => (ignoredBy(child) & ~ignoredBy(pid) & interruptSignal) === 0)
   if (found.length === 0 && !children.some(isInBackground)) found = children
   return found.flatMap((child) => [child, ...foregroundOf(child, members)])

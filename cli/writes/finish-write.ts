@@ -75,8 +75,8 @@ async function followRollout (
     stderr.write(`The stages watch the ${instanceNoun(stderr)}s, so --bake has no effect.\n`)
   }
   if (options.revertOnFailure) {
-    stderr.write('The cluster decides whether to take a failed rollout back, ' +
-      'so --revert-on-failure has no effect.\n')
+    stderr.write('The cluster decides whether to take a failed rollout back. ' +
+      '--revert-on-failure applies only to the wait after the rollout.\n')
   }
 
   const { tenants, previous, revision } = await waitForRollout({ url: options.url, id })

@@ -16,7 +16,8 @@ export async function submitDeletion (
 ): Promise<Outcome> {
   const changes = await listDeletions(options.url, subtree)
   const sender = new ChangeSender(options)
-  if (!options.yes && !mode.propose) {
+  // With `rollout`, a protection has refused the direct deletion, which the user has confirmed.
+  if (!options.yes && !mode.propose && !mode.rollout) {
     printStaging(await sender.post(changes, { ...mode, dryRun: true }))
     await confirm(`Roll out ${count(changes.length, 'deletion')}?`, 'the deletion')
   }

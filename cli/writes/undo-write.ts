@@ -90,7 +90,8 @@ function commandsForConflict (conflict: Conflict): string {
   const options = ['--at', conflict.previous, ...flags]
   const looksLikeOption = names.some((name) => name.startsWith('-'))
   const words = looksLikeOption ? [...options, '--', ...names] : [...names, ...options]
-  return undoLater + commandLine('discard both', ['revert', ...words])
+  const discardBoth = commandLine('discard both', ['revert', ...words])
+  return conflict.repeatsValue ? discardBoth : undoLater + discardBoth
 }
 
 function commandLine (purpose: string, words: Array<string | number>): string {

@@ -74,18 +74,20 @@ export class KeyPlanner {
     // The end of a time or a lease that the write has left is not a later write.
     const hasEnded = isExpiry(newest!) && isWritten(replaced)
     // A write that repeats the value, also after its expiry, takes nothing back: its author wants this value.
-    const isRepeated = replaced === null || isExpiry(replaced) || isSameValue(valueOf(replaced), now)
+    const repeatsValue = isSameValue(valueOf(replaced), now)
+    const isRepeated = replaced === null || isExpiry(replaced) || repeatsValue
     const isTakenBack = isSameValue(left, now) && !isRepeated
-    return { key, past, left, now, changedAt: hasEnded || isTakenBack ? null : newest!.revision }
+    return { key, past, left, now, repeatsValue, changedAt: hasEnded || isTakenBack ? null : newest!.revision }
   }
 
-  #undoKey (place: CollectionNames, { key, past, left, now, changedAt }: KeyHistory): void {
+  #undoKey (place: CollectionNames, { key, past, left, now, changedAt, repeatsValue }: KeyHistory): void {
     if (isSameValue(past, left)) return
     const target = { ...place, key }
     const hasExpiredToo = past?.expiresAt !== undefined && past.expiresAt === left?.expiresAt && isEndOf(past, now)
     const wanted = hasExpiredToo ? now : this.#restorable(target, past, now)
     if (changedAt === null) return this.#setKey(target, wanted, now)
-    if (!isSameValue(wanted, now)) throw this.#options.problemOf({ ...target, revision: changedAt })
+    if (isSameValue(wanted, now)) return
+    throw this.#options.problemOf({ ...target, revision: changedAt, ...repeatsValue && { repeatsValue } })
   }
 
   /** Returns null for a value whose lease has ended, or belongs to another caller. */
@@ -118,6 +120,8 @@ interface KeyHistory {
   now: StoredValue | null
   /** The revision of the newest later write of the key. Null if there is none, or if all were taken back. */
   changedAt: number | null
+  /** True if the newest later write has left the value as it was. */
+  repeatsValue?: boolean
 }
 
 function isExpiry ({ scope, text }: Change): boolean {

@@ -83,7 +83,7 @@ t.test('does not repeat a write that the first node may have applied', async (t)
   const other = await startNodeWithCollection(t)
   const timeout = { type: '/documentation/errors#WRITE_TIMEOUT', code: 'WRITE_TIMEOUT', status: 504, detail: 'Not confirmed.' }
   const failures: [RequestListener, RegExp][] = [
-    [(request) => request.destroy(), /closed the connection/],
+    [(request) => request.destroy(), /closed the connection\. It may still apply the write/],
     [(_, response) => response.writeHead(502).end(), /returned status 502/],
     [(_, response) => response.writeHead(504, { 'content-type': 'application/problem+json' }).end(JSON.stringify(timeout)), /Not confirmed/],
   ]

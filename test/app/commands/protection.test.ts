@@ -78,6 +78,11 @@ t.test('reads standard input once, and shows the stages in a dry run', async (t)
   t.equal((await node.get(`/proposals/${id}`)).body.changes[0].data, 'piped')
 })
 
+t.test('explains why --propose needs authentication', async (t) => {
+  const { web } = await protectedFleet()
+  matches(t, await run(`put ${web}/env A 1 --propose`), { code: 1, stderr: /nothing was proposed, because .* auth enable/ })
+})
+
 t.test('--wait follows a rollout that takes longer, and prints its revision', async (t) => {
   const { fleet } = await protectedFleet('50%:2s')
   const { code, stdout, stderr } = await run(`put ${fleet.tenant}/env MODE "new" --wait 1s --bake 1h --revert-on-failure`)

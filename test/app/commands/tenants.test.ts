@@ -52,4 +52,10 @@ test('shows the number of keys and asks for confirmation before it deletes a ten
   const args = ['tenants', 'delete', 'acme', '--url', node.url]
   matches(t, await runInTerminal(t, args, [['[y/N] ', 'n\r']]), { code: 1, output: /^Delete the tenant acme with 0 child tenants and 1 key\? \[y\/N\] / })
   matches(t, await runInTerminal(t, args, [['[y/N] ', 'y\r']]), { code: 0, output: /revision 4\r\n$/ })
+
+  await commandsOf(t, node)('collections', 'create', 'acme/env', '--parents')
+  await node.put('/tenants/acme/collections/env/keys/k', { data: 1 })
+  await node.put('/tenants/acme/protection', { stages: [{ ring: '5%', seconds: 60 }] })
+  const staged = await runInTerminal(t, args, [['[y/N] ', 'y\r'], ['deletions? [y/N] ', 'n\r']])
+  matches(t, staged, { code: 0, output: /Rollout \d+ has started/ }, 'asks only once in a protected tenant')
 })

@@ -32,6 +32,12 @@ test('undo and the warnings of revert', async (t) => {
     matches(t, await changewell('undo', 'acme'), { code: 2, stderr: /A revision is a number/ })
   })
 
+  await t.test('does not advise the undo of a write that has repeated the value', async (t) => {
+    const [, wrong] = [await put('twice', 1), await put('twice', 2), await put('twice', 2)]
+    const { stderr } = await changewell('undo', `${wrong}`)
+    t.match(stderr, /repeated the value.*\nTo discard both, run: changewell revert acme\/settings twice --at \d+\n$/)
+  })
+
   await t.test('asks on a terminal', async (t) => {
     const command = `undo ${await put('asked', 1)} --url ${node.url}`
     matches(t, await runInTerminal(t, [command], [['[y/N] ', 'n\r']]), { code: 1, output: /^- acme\/settings\/asked\r\n.*Undo the write with 1 change\?/s })
