@@ -4,6 +4,7 @@ import { inspect } from 'node:util'
 import { Command, CommanderError } from 'commander'
 import { explainNativeFailure } from '../lib/native-failure.ts'
 import { withoutSecrets } from '../cli/failures/without-secrets.ts'
+import { addBriefHelp } from '../cli/options/brief-help.ts'
 import { subcommandFirst } from '../cli/options/subcommand-first.ts'
 import { findCommand } from '../cli/options/synonyms.ts'
 import { guardTerminal } from '../cli/terminal/guard.ts'
@@ -28,6 +29,7 @@ const program = new Command('changewell')
   .configureOutput({ outputError: (text, write) => write(`changewell: ${withoutSecrets(text).replace('error: ', '').replace('\n(', ' (')}`) })
   .showHelpAfterError('For a list of all commands, run: changewell --help')
   .exitOverride()
+addBriefHelp(program)
 
 add('Run a node', 'serve', 'Run a node', () => import('../cli/commands/node/serve.ts'))
 add('Cluster', 'status', 'Show all nodes and problems', () => import('../cli/commands/cluster/status.ts'))

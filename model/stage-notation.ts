@@ -14,7 +14,7 @@ export function parseStages (text: string): StageRequest[] {
   const stages = text.split(',').map((part) => parseStage(part.trim()))
   if (stages.length > rolloutLimits.stages) throw new SyntaxError(`A rollout can have at most ${rolloutLimits.stages} stages.`)
   const repeated = stages.find(({ ring }, index) => stages.findIndex((other) => other.ring === ring) < index)
-  if (repeated !== undefined) throw new SyntaxError(`The stage ${repeated.ring} appears twice. Name each percentage or ring once.`)
+  if (repeated !== undefined) throw new SyntaxError(`The stage ${repeated.ring} appears twice. Name each stage once.`)
   return stages
 }
 
@@ -23,7 +23,7 @@ function parseStage (text: string): StageRequest {
   const [, ring, number, unit = 's', check] = /^(.+?):(\d+(?=[smhd])|0)([smhd])?(?::([a-z0-9][a-z0-9-]{0,62}))?$/.exec(text) ?? []
   if (ring === undefined) {
     throw new SyntaxError('Write each stage as PERCENTAGE:DURATION or PERCENTAGE:DURATION:CHECK, such as 5%:10m,25%:1h:errors. ' +
-      'The name of a ring can replace a percentage. For no stages, write none.')
+      'For no stages, write none.')
   }
   if (ring.includes('/')) throw new SyntaxError('Name a ring only by its last segment, such as canary for acme/production/canary.')
   const seconds = Number(number) * unitSeconds[unit as keyof typeof unitSeconds]

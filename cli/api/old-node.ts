@@ -172,7 +172,7 @@ export function explainMissingConsumers (tenant: string | undefined): (error: un
 export async function assertKnowsPercentages (call: Call, stage: string): Promise<void> {
   const { clusterVersion = 1 } = (await call<{ clusterVersion?: number }>('GET', '/cluster')).body
   if (clusterVersion >= 4) return
-  throw new ExplainedError(`the stage ${stage} needs cluster version 4. Upgrade all members, or name a ring.`)
+  throw new ExplainedError(`the stage ${stage} needs cluster version 4. Upgrade all members.`)
 }
 
 /** Before cluster version 4, the settings have no entity tag. A proxy can then add a tag of its own. */

@@ -3,7 +3,7 @@ import { targetOf, type Target } from '../api/target.ts'
 
 /** An argument that names a collection, such as `acme/web`. The last part is the collection. */
 export function collectionArgument (): Argument {
-  return new Argument('<collection>', 'Tenant and collection, such as acme/web. Write a slash in the name of a collection as %2F.')
+  return new Argument('<collection>', 'Tenant and collection, such as acme/web/config')
     .argParser((text): Target => {
       const target = targetOf(text)
       if (target === undefined) throw new InvalidArgumentError('Write the tenant and the collection, such as acme/web.')
@@ -32,7 +32,7 @@ export function messageOption (): Option {
 
 /** The option `--tag`, which can be repeated. */
 export function tagOption (): Option {
-  return new Option('--tag <tag>', 'Label for filtering the feed. Repeat the option for several tags.')
+  return new Option('--tag <tag>', 'Label for filtering the feed. Can be repeated.')
     .argParser((tag, tags: string[] = []) => [...tags, tag])
 }
 

@@ -17,7 +17,7 @@ const unitMs: Record<string, number> = { s: 1000, m: 60_000, h: 3_600_000, d: da
 
 /** @param flags the option and its value, such as `--at <time>` */
 export function momentOption (flags: string, description: string): Option {
-  return new Option(flags, `${description}, such as 1042, 14:00, "yesterday 9:30", "2 hours ago" or 2026-12-16T14:00Z`)
+  return new Option(flags, `${description}, such as 1042, 14:00, "2 hours ago" or 2026-12-16T14:00Z`)
     .argParser((text) => parseMoment(text, new Date()))
 }
 

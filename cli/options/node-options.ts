@@ -18,9 +18,8 @@ export function addNodeOptions (command: Command): Command {
   for (const option of connectionOptions()) command.addOption(option.hideHelp())
   return command
     .hook('preAction', async () => { command.setOptionValue('url', await connect(command.opts())) })
-    .addHelpText('after', (context) => isBriefHelp(context)
-      ? '\nConnection: for --url, --token and others, run: changewell help --all'
-      : `\n${connectionHelp(command.createHelp())}`)
+    .addHelpText('after', (context) => (
+      isBriefHelp(context) ? '' : `\n${connectionHelp(command.createHelp())}`))
 }
 
 /**

@@ -22,8 +22,11 @@ Read and write:
   changewell apply config acme                Make a tenant equal to a folder
 
 Deliver and repair:
-  changewell run acme/web/env -- node app.js  Run a program with these values
-  changewell consumers acme                   Show which instances are up to date
+  changewell run acme/web/env --restart \\
+    --ready http://127.0.0.1:8080/health \\
+    -- node app.js                            Run a program with these values
+  changewell consumers acme                   Show which instances are current
+  changewell protect acme --stages 5%:10m     Try each change on canaries first
   changewell history acme --since 1h          Show what has changed
   changewell undo 42                          Take back the write of revision 42
 

@@ -22,7 +22,7 @@ export interface KeyValue {
 }
 
 export function unsealOption (purpose = 'Open sealed values with the private key in this file.'): Option {
-  return new Option('--unseal <file>', `${purpose} Repeat the option for several keys.`)
+  return new Option('--unseal <file>', `${purpose} Can be repeated.`)
     .argParser((path, paths: string[] = []) => [...paths, path])
 }
 

@@ -19,7 +19,7 @@ export interface RecipientOptions {
 
 export function recipientsOption (): Option {
   return new Option('--recipients <file>', 'Seal for the keys in this file instead of those that the cluster names: ' +
-    'a public key, or the output of `recipients ls --json`. Repeat the option for several files.')
+    'a public key, or the output of `recipients ls --json`. Can be repeated.')
     .argParser((path, paths: string[] = []) => [...paths, path])
 }
 

@@ -21,7 +21,7 @@ export interface SealOptions extends RecipientOptions, UnsealOptions {
 
 export function addSealOptions (command: Command): Command {
   return command
-    .addOption(new Option('--seal <pattern>', 'Encrypt the values of the keys that match, such as \'*_PASSWORD\'. Repeat the option for several patterns.')
+    .addOption(new Option('--seal <pattern>', 'Encrypt the values of the keys that match, such as \'*_PASSWORD\'. Can be repeated.')
       .argParser((pattern, patterns: string[] = []) => [...patterns, pattern]))
     .addOption(recipientsOption())
     .addOption(unsealOption('With --seal, use the private key in this file to leave unchanged secrets alone.'))

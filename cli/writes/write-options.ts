@@ -40,9 +40,8 @@ const proposeHelp =
   'Store the write for the approval of a second person, and print the id of the proposal'
 
 const stagesHelp =
-  'Try the change on a part of each program first, such as 5%:10m,25%:30m, ' +
-  'and print the id of the rollout. A stage can also name a ring. ' +
-  'A protected tenant needs no --stages. With --propose, none omits the default stages.'
+  'Try the change on canaries first, such as 5%:10m,25%:30m, and print the id of the rollout. ' +
+  'A protected tenant needs no --stages.'
 
 const dryRunHelp =
   'Print the change and the tenants that inherit it, and check that the cluster would accept it'

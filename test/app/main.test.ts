@@ -77,11 +77,17 @@ test('shows the everyday commands on a terminal, and all commands with --all', a
   t.match((await runInTerminal(t, ['help', '--all'])).output, /unfreeze.*Exit codes:.*Connection:.*--token-file/s)
 })
 
-test('lists the connection options in the help of a command only in a pipe', async (t) => {
-  const { output } = await runInTerminal(t, ['tenants', 'create', '--help'])
-  t.match(output, /--ring.*run: changewell help --all/s)
-  t.notMatch(output, '--token-file')
-  t.match((await run(t, ['tenants', 'create', '--help'])).stdout, /\nConnection:\n {2}--url <url> .*--token-file/s)
+test('shows advanced options and subcommands only in a pipe, and with --all', async (t) => {
+  const advanced = /\brings?\b|--bake|--revert-on-failure|defaults \[|--token-file/
+  for (const command of ['put', 'run', 'rollouts', 'tenants create']) {
+    const { output } = await runInTerminal(t, [command, '--help'])
+    t.notMatch(output, advanced, command)
+    t.match(output, new RegExp(`Usage: .*run: changewell help ${command} --all\r\n$`, 's'))
+  }
+  const all = await runInTerminal(t, ['help', 'put', '--all'])
+  matches(t, all, { code: 0, output: /--bake.*--revert-on-failure.*--token-file/s })
+  t.match((await runInTerminal(t, ['help', 'rollouts', '--all'])).output, 'defaults [')
+  t.match((await run(t, ['tenants', 'create', '--help'])).stdout, /--ring .*\nConnection:\n {2}--url <url> .*--token-file/s)
 })
 
 test('exits without a stack trace if its standard output is closed', async (t) => {

@@ -31,7 +31,7 @@ export default function issuers (command: Command): void {
   command
     .usage('[options]')
     .description('Lists and changes the issuers whose JWTs the cluster accepts: identity providers, CI systems and Kubernetes clusters. ' +
-      'Rules give rights to their users. Without a subcommand, lists the issuers.')
+      'Rules give rights to their users.')
     .addHelpText('afterAll', `
 Examples:
   changewell issuers

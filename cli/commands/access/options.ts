@@ -6,7 +6,7 @@ import { printWarning } from '../../terminal/print-warning.ts'
 /** Adds the options for a set of rights. */
 export function addRightsOptions (command: Command): Command {
   const tenants = (role: string): Option => (
-    new Option(`--${role} <tenant>`, `Grant the ${role} role on a tenant, a pattern such as '*/staging', or '*'. Repeat the option for several.`)
+    new Option(`--${role} <tenant>`, `Grant the ${role} role on a tenant, a pattern such as '*/staging', or '*'. Can be repeated.`)
       .argParser((name, names: string[] = []) => [...names, name]))
   for (const role of tenantRoles) command.addOption(tenants(role))
   for (const role of clusterRoles) command.option(`--${role}`, `Grant the ${role} role`)

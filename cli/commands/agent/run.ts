@@ -40,24 +40,24 @@ const restartMsMax = 30_000
 
 export default function runCommand (command: Command): void {
   addNodeOptions(command)
-    .description('Runs a program with the effective values of a collection as environment variables, and restarts it after a change. ' +
+    .description('Runs a program with the own and inherited values of a collection as environment variables, and restarts it after a change. ' +
       'Passes on signals and the exit code. While no node responds, the command starts from its copy.')
     .usage('[options] <collection> -- <program> [arguments...]')
     .addArgument(collectionArgument())
     .argument('<program...>', 'The program and its arguments')
   addProbeOptions(command, ['once', 'job'])
-    .addOption(new Option('--report-output', 'Add the last error from standard error to the reason of a failure. All readers of the tenant see it, ' +
-      'and so does the chat. Sealed values and the credentials of this command are hidden.').conflicts('once'))
-    .addOption(new Option('--signal <name>', 'After a change, send this signal, such as HUP, instead of a restart. The variables stay the same, so the change is confirmed only with --confirm-signal.')
+    .addOption(new Option('--report-output', 'Report the last error from standard error with a failure. Readers of the tenant ' +
+      'and the chat see it, without sealed values and the credentials of this command.').conflicts('once'))
+    .addOption(new Option('--signal <name>', 'After a change, send this signal, such as HUP, instead of a restart. The variables stay the same, so only --confirm-signal confirms the change.')
       .argParser(parseSignal).conflicts('once'))
     .option('--confirm-signal', 'Confirm a change if the program still runs --start-time after the signal. For a program that fetches its values itself.')
     .option('--once', 'Ignore later changes, and report nothing')
     .addOption(new Option('--job', 'Like --once, but report whether the program has exited with 0').conflicts(['once', 'signal', 'restart']))
-    .addOption(new Option('--restart', 'If the program fails with new values after --start-time, start it with the previous ones instead of exiting. ' +
-      'For a machine without a service manager.').conflicts('once'))
-    .addOption(new Option('--allow <name>', 'Accept a key that could take over the program, such as PATH. Repeat the option for several keys.')
+    .addOption(new Option('--restart', 'If the program fails with new values after --start-time, also as a canary, ' +
+      'start it with the previous ones instead of exiting').conflicts('once'))
+    .addOption(new Option('--allow <name>', 'Accept a key that could take over the program, such as PATH. Can be repeated.')
       .argParser((name, names: string[] = []) => [...names, name]))
-    .addOption(durationOption('--start-time <duration>', 'Values are confirmed when the program has run this long, and its probe has passed. If it fails sooner, it returns to the previous values.').default(1, '1s'))
+    .addOption(durationOption('--start-time <duration>', 'Confirm values only when the program has run this long. If it fails sooner, it returns to the previous values.').default(1, '1s'))
     .addOption(durationOption('--trial-time <duration>', 'If the program fails this soon with new values, its next start gets the previous values').default(600, '10m'))
     .addOption(durationOption('--stop-timeout <duration>', 'Time between SIGTERM and SIGKILL in a restart').default(10, '10s'))
     .addOption(new Option('--mark-ready <file>', 'Keep this empty file while the probe passes, for the readiness probe of a pod. Needs --ready or --ready-exec.')
@@ -71,12 +71,10 @@ export default function runCommand (command: Command): void {
 A string becomes its text, and another value its JSON. Keys replace variables with the same name.
 
 Examples:
-  changewell run shop/env --restart -- node app.js
-  changewell run acme/production/env --ready http://127.0.0.1:8080/health -- python app.py
-  changewell run acme/production/env --withhold-credentials -- python app.py
-  changewell run acme/production/env --rings canary=5,early=25 -- python app.py
-  changewell run acme/production/env --job -- ./nightly-report.sh
-  changewell run acme/production/env --once -- ./migrate.sh`)
+  changewell run shop/env --restart --ready http://127.0.0.1:8080/health -- node app.js
+  changewell run shop/env --restart --ready-exec ./probe.sh --unseal shop.key -- ./worker
+  changewell run shop/env --job -- ./nightly-report.sh
+  changewell run shop/env --once -- ./migrate.sh`)
 }
 
 function assertMark (command: Command): void {

@@ -40,7 +40,7 @@ const outputLengthMax = 800
 
 export default function sync (command: Command): void {
   addWithholdOption(addNodeOptions(command))
-    .description('Keeps a file or a folder equal to the effective values of a collection. Each write changes the files in one step. ' +
+    .description('Keeps a file or a folder equal to the own and inherited values of a collection. Each write changes the files in one step. ' +
       'Repairs files that were edited or deleted. While no node responds, the command starts from its copy.')
     .addArgument(collectionArgument())
     .argument('<path>', `A folder with one file for each key, or a ${extensions} file for all keys`)

@@ -10,11 +10,10 @@ import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 export default function settings (command: Command): void {
   command
     .usage('[options]')
-    .description('Shows and changes the settings that all nodes of a cluster share. Without a subcommand, lists the settings.')
+    .description('Shows and changes the settings that all nodes of a cluster share.')
     .addHelpText('afterAll', `
 Examples:
   changewell settings
-  changewell settings set heartbeatMs=50 historyDays=90
   changewell settings set heartbeat=50ms history=90d
   changewell settings set historyDays=null`)
 

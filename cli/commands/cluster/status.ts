@@ -20,8 +20,8 @@ import { findConsumerFaults } from '../../../presentation/consumer-faults.ts'
 
 export default function status (command: Command): void {
   addNodeOptions(command)
-    .description('Shows every node of the cluster, how many more failures it tolerates, and the state of an upgrade. Explains how to fix problems. The exit code is 1 if the cluster has a problem. ' +
-      'Also names silent, failed, unready and rejecting instances, which do not change the exit code. ' +
+    .description('Shows every node of the cluster, how many more failures it tolerates, and the state of an upgrade. Explains how to fix problems. ' +
+      'The exit code is 1 if the cluster has a problem, but not if only an instance has one. ' +
       'Cells are empty if the node does not respond, or if your credentials lack the admin role.')
     .option('--json', 'Print JSON')
     .action(run)

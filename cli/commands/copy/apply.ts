@@ -53,7 +53,6 @@ Examples:
   changewell apply config acme --git --partial --delete --yes --wait 60s
   changewell apply config acme --git --overwrite acme/production/web/workers
   changewell apply config acme --stages 5%:10m,25%:30m --dry-run
-  changewell apply config/staging acme/staging
   changewell apply spring-config acme --spring`)
 }
 

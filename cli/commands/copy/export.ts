@@ -59,7 +59,6 @@ export default function exportFiles (command: Command): void {
     .addHelpText('after', `
 Examples:
   changewell export acme/web config
-  changewell export acme/web config --text
   changewell export acme/web web.yaml --nest
   changewell export acme/web - --format yaml --at yesterday
   changewell export acme config --tree`)

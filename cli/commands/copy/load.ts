@@ -17,7 +17,6 @@ export default function load (command: Command): void {
     .addHelpText('after', `
 Examples:
   changewell load monday.ndjson --dry-run
-  changewell load monday.backup --dry-run
   changewell dump - | changewell load - --url https://other.example.com:9000
   etcdctl get --prefix / -w json | changewell load - --into acme
   etcdctl snapshot save etcd.db && changewell load etcd.db --into acme

@@ -44,7 +44,7 @@ interface Options extends SubmitOptions {
 export default function collections (command: Command): void {
   command
     .usage('<tenant> [options]')
-    .description('Lists and changes the collections of a tenant. Without a subcommand, lists the collections.')
+    .description('Lists and changes the collections of a tenant.')
     .addHelpText('afterAll', `
 Examples:
   changewell collections acme/web

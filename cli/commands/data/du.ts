@@ -17,8 +17,7 @@ export default function du (command: Command): void {
     .addHelpText('after', `
 Examples:
   changewell du | head
-  changewell du acme
-  changewell du acme --json`)
+  changewell du acme`)
 }
 
 async function show (tenant: string | undefined, { url, json }: NodeOptions): Promise<void> {

@@ -45,7 +45,6 @@ Examples:
   changewell get acme/web/config http
   changewell get acme/web/config http | jq .timeoutMs
   changewell get acme/web/config http --at yesterday
-  changewell get acme/web/config http --json
   changewell get acme/web/config nginx.conf --raw > nginx.conf`)
 }
 

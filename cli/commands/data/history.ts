@@ -47,8 +47,6 @@ export default function history (command: Command): void {
 Examples:
   changewell history acme/web
   changewell history acme/web --since 1h
-  changewell history acme/web/config --limit 5
-  changewell history acme/web --inherit --json
   changewell history acme/web/config http
   changewell history acme/web/config http --limit 1 --json`)
 }

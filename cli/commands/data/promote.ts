@@ -84,9 +84,7 @@ Output: + added, ~ changed, - deleted
 Examples:
   changewell promote acme/staging acme/production --dry-run
   changewell promote acme/staging acme/production -m 'Release 42' --yes
-  changewell promote acme/staging acme/production -m 'Release 42' --propose
   changewell promote acme/staging/config acme/production http db
-  changewell promote acme/production/canary acme/production
   plan=$(changewell promote acme/staging acme/production --dry-run --json | jq -r .plan)
   changewell promote acme/staging acme/production --plan "$plan"`)
 }

@@ -54,7 +54,6 @@ export default function put (command: Command): void {
     .addHelpText('after', `
 Examples:
   changewell put acme/web/config http '{"timeoutMs":250}'
-  changewell put acme/web/config greeting --text hello --tag release
   changewell put acme/web/config nginx.conf --text -f nginx.conf
   changewell put acme/web/config http -f http.yaml --if-revision 6 -m 'Fix the timeout'
   changewell put acme/web/config logLevel '"debug"' --for 30m

@@ -22,14 +22,12 @@ import type { Outcome } from '../../api/write-plan.ts'
 export default function tenants (command: Command): void {
   command
     .usage('[parent] [options]')
-    .description('Lists and changes tenants. Without a subcommand, lists the tenants.')
+    .description('Lists and changes tenants.')
     .addHelpText('afterAll', `
 Examples:
   changewell tenants
   changewell tenants acme
-  changewell tenants create acme/web
   changewell tenants create acme/production/web --parents
-  changewell tenants create acme/web/canary --ring
   changewell tenants rename acme/web acme/website
   changewell tenants delete acme/website --yes`)
 
@@ -37,7 +35,8 @@ Examples:
   addEmergencyOption(addNodeCommand(command, 'create', 'Create a tenant'))
     .argument('<name>', 'Name, such as acme/web. Without --parents, the parent must exist.')
     .addOption(parentsOption())
-    .option('--ring', 'Create a ring: it inherits everything that its parent sees, also collections that are not shared')
+    .option('--ring', 'Create a ring: it inherits everything that its parent sees, also collections that are not shared. ' +
+      'A stage can name it instead of a percentage. In a health check, {ring} is then the last segment of its name, and {tenant} its full name.')
     .action(create)
   addEmergencyOption(addNodeCommand(command, 'rename', 'Rename a tenant. Its child tenants are renamed too.'))
     .argument('<name>', 'Current name').argument('<new-name>', 'New name with the same parent, such as acme/website')

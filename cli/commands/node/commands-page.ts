@@ -1,8 +1,11 @@
-import { Help, type Command, type Option } from 'commander'
+import { Help, type Argument, type Command, type Option } from 'commander'
 import { connectionOptions } from '../../options/connection-options.ts'
 
-/** An option is listed once, at the top, if at least this many commands define it in the same words. */
+/** An argument or option is listed once, at the top, if at least this many commands define it in the same words. */
 const sharedByMin = 3
+
+/** Other names, such as `id`, make sense only beside their command. */
+const sharedArguments = ['collection', 'key', 'pattern', 'place']
 
 const help = new Help()
 
@@ -13,14 +16,14 @@ export function commandsPage (commands: readonly Command[]): string {
   const commandsIn = (group: string): Command[] => commands.filter((command) => command.helpGroup() === group)
   return `${[
     '# Commands',
-    '`changewell help COMMAND` prints the same text. [Command line](../operating/command-line.md) explains how commands\n' +
+    '`changewell help COMMAND --all` prints the same text. [Command line](../operating/command-line.md) explains how commands\n' +
     'connect, what they print, and how they exit.',
     groups.map((group) => `- ${group} ${commandsIn(group).map((each) => `[${each.name()}](#${each.name()})`).join(', ')}`).join('\n'),
     '## Connection options',
     'Each command that calls a node takes these options.',
     connectionOptions().map(optionRow).join('\n'),
-    '## Shared options',
-    'The commands below name those of these options that they take.',
+    '## Shared arguments and options',
+    'The commands below name those that they take.',
     shared.join('\n'),
     ...groups.flatMap(commandsIn).flatMap((command) => [
       `## ${command.name()}`,
@@ -40,13 +43,20 @@ function optionsOf (command: Command): Option[] {
   return command.options.filter(({ hidden }) => !hidden)
 }
 
-/** Returns the rows of the shared options. Of several meanings of one option, only the most frequent is shared. */
+function argumentsOf (command: Command): Argument[] {
+  return command.registeredArguments.filter(({ description }) => description !== '')
+}
+
+/** Returns the shared rows. Of several meanings of one name, only the most frequent is shared. */
 function sharedRows (commands: Command[]): string[] {
-  const options = commands.flatMap(optionsOf)
-  const rows = options.map(optionRow)
-  const usesOf = (row: string): number => rows.filter((other) => other === row).length
-  return [...new Set(options.map(({ long }) => long))].sort().flatMap((name) => {
-    const meanings = options.filter(({ long }) => long === name).map(optionRow)
+  const common = commands.flatMap(argumentsOf).filter((each) => sharedArguments.includes(each.name()))
+  const all = [
+    ...common.map((each) => ({ name: each.name(), row: argumentRow(each) })),
+    ...commands.flatMap(optionsOf).map((each) => ({ name: each.long!, row: optionRow(each) })),
+  ]
+  const usesOf = (row: string): number => all.filter((other) => other.row === row).length
+  return [...new Set(all.map(({ name }) => name))].sort().flatMap((name) => {
+    const meanings = all.filter((each) => each.name === name).map(({ row }) => row)
     return meanings.sort((a, b) => usesOf(b) - usesOf(a)).slice(0, 1).filter((row) => usesOf(row) >= sharedByMin)
   })
 }
@@ -62,8 +72,7 @@ function describe (command: Command, shared: string[]): string[] {
   const options = optionsOf(command)
   const sharedNames = options.filter((option) => shared.includes(optionRow(option))).map(({ long }) => `\`${long}\``)
   const rows = [
-    ...command.registeredArguments.filter(({ description }) => description !== '')
-      .map((argument) => `- \`${argument.name()}\`: ${escaped(help.argumentDescription(argument))}`),
+    ...argumentsOf(command).map(argumentRow).filter((row) => !shared.includes(row)),
     ...options.map(optionRow).filter((row) => !shared.includes(row)),
     ...sharedNames.length === 0 ? [] : [`- Shared: ${sharedNames.join(', ')}`],
   ]
@@ -81,6 +90,10 @@ function examplesOf (command: Command): string[] {
   const paragraphs = text.trim().split(/\n{2,}/).filter((part) => !listedElsewhere.test(part))
   const block = paragraphs.map((part) => part.startsWith('Examples:\n') ? part.replace(/^Examples:\n {2}|^ {2}/gm, '') : part)
   return text === '' ? [] : [`\`\`\`text\n${block.join('\n\n')}\n\`\`\``]
+}
+
+function argumentRow (argument: Argument): string {
+  return `- \`${argument.name()}\`: ${escaped(help.argumentDescription(argument))}`
 }
 
 function optionRow (option: Option): string {

@@ -27,17 +27,17 @@ interface SetOptions extends NodeOptions {
 export default function checks (command: Command): void {
   command
     .usage('[options]')
-    .description('Lists and changes the health checks that the stages of a rollout can name. Without a subcommand, lists the checks.')
+    .description('Lists and changes the health checks that the stages of a rollout can name.')
     .addHelpText('afterAll', `
 Placeholders in a URL or a query:
-  {ring}       the percentage of the stage, or the last segment of the name of its ring
-  {tenant}     the tenant of the picked instances, or the full name of the ring
+  {ring}       the percentage of the stage
+  {tenant}     the tenant of the canaries
   {name}       the program; each program gets its own request
   {instances}  a regular expression for the instances that have the values
   {hosts}      a regular expression for the hosts of these instances
 
 Examples:
-  changewell checks set smoke 'https://status.example.com/rings/{ring}'
+  changewell checks set smoke 'https://status.example.com/{tenant}/{name}'
   changewell checks set errors https://prometheus.example.com --query 'max(error_ratio{job="{name}",pod=~"{hosts}"}) < bool 0.01'
   changewell put acme/production/env WORKERS 8 --stages 5%:10m:errors`)
 
@@ -47,8 +47,8 @@ Examples:
   })
   addNodeCommand(command, 'set', 'Add a health check, or replace all its settings. A node first calls it once.')
     .argument('<name>', 'Name by which a stage refers to the check', checkName)
-    .argument('<check-url>', 'URL that returns 2xx for a healthy ring, and 500 or 503 for a broken one. With --query, the URL of Prometheus.', checkUrl)
-    .option('--query <promql>', 'Prometheus query that returns 1 for a healthy ring, and 0 for a broken one')
+    .argument('<check-url>', 'URL that returns 2xx if the canaries are healthy, and 500 or 503 if they are broken. With --query, the URL of Prometheus.', checkUrl)
+    .option('--query <promql>', 'Prometheus query that returns 1 if the canaries are healthy, and 0 if they are broken')
     .option('--headers-file <file>', 'Send the headers in this file, one "Name: value" on each line. - reads standard input.')
     .addOption(durationOption('--timeout <duration>', 'Timeout for each call, at most one minute').default(2, '2s'))
     .option('--allow-http', 'Allow plain HTTP to a host that is not a loopback address. The headers are then not encrypted.')

@@ -13,18 +13,22 @@ import { listConsumers } from '../../api/consumers.ts'
 
 export default function consumers (command: Command): void {
   addNodeOptions(command)
-    .description('Lists the programs that read a tenant or its child tenants, with the revision that each one has applied. ' +
-      'The lag is the number of changes that concern a program, and that it has not applied.')
+    .description('Lists the instances that read a tenant or its child tenants, with the revision that each one has applied. ' +
+      'The lag is the number of changes that an instance still has to apply.')
     .argument('[tenant]', 'Name of the tenant (default: all tenants that you can read)')
     .option('--json', 'Print JSON')
     .action(run)
     .addHelpText('after', `
-States: current, late, rejected, failed for a program that has ended with an error, and silent for one that has stopped reporting
-Readiness: a terminal shows starting or unready instead of current or late, with the last failure of the probe. It also marks jobs.
-  In a pipe, the readiness is the tenth column, its reason the eleventh, and the word job, workload or spare the twelfth.
-Workloads: a controller reports for all pods of a Deployment in one row. Its spare, an extra instance, has a row during a trial.
-  A terminal shows blocked if a pod cannot start, and the values are not the cause.
-Trials: the ids of the rollouts whose values a program runs with before their last write. In a pipe, they are the ninth column.
+States:
+  current, late      has applied all changes, or not yet
+  starting, unready  its probe has not passed yet, or fails
+  blocked            its pod cannot start, and the values are not the cause
+  rejected           refuses a revision
+  failed, silent     has ended with an error, or has stopped reporting
+
+The controller has one row for all pods of a workload, and one for its extra pod.
+A pipe gets current or late instead of starting, unready and blocked. Its columns 9 to 12 are
+the rollouts that the instance tries, the readiness, its reason, and job, workload or spare.
 
 Examples:
   changewell consumers acme/production

@@ -17,8 +17,8 @@ import { assertKnowsPercentages } from '../../api/old-node.ts'
 
 /** Adds the subcommand `rollouts defaults`. */
 export function addDefaultStages (command: Command): void {
-  addNodeCommand(command, 'defaults', 'List or set the stages of proposals that name none, and that change a value in the tenant or its descendants, ' +
-    'also by inheritance. Defaults refuse no write: for that, use changewell protect. Requires the role admin.')
+  addNodeCommand(command, 'defaults', 'List or set the stages of proposals that change a value in the tenant or its descendants, ' +
+    'also by inheritance. A proposal can name other stages, or --stages none. To enforce stages, use changewell protect. Requires the role admin.')
     .argument('[tenant]', 'Name or id of a tenant')
     .argument('[stages]', 'Its new default stages, such as 5%:10m,25%:30m or canary:10m, or none', parseStagesArgument)
     .action(defaults)

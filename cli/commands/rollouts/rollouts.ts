@@ -44,8 +44,7 @@ Examples:
   id=$(changewell put acme/production/env WORKERS 8 --stages 5%:10m,25%:30m)
   changewell rollouts acme
   changewell rollouts wait "$id" --timeout 1h
-  changewell rollouts abort "$id" -m 'Latency has doubled'
-  changewell rollouts defaults acme/production 5%:10m,25%:30m`)
+  changewell rollouts abort "$id" -m 'Latency has doubled'`)
 
   addNodeCommand(command, 'list', 'List the rollouts that have not ended, with their stage, its instances and the time left', true)
     .argument('[tenant]', 'Name of a tenant. Includes its child tenants.')
