@@ -8,7 +8,7 @@ import { keepAlive } from '../../clients/node/src/wait.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import { explainCallFailure } from '../failures/call-failure.ts'
 import { explainRejection, type ProblemBody } from '../failures/rejection.ts'
-import { endpointOf, type Endpoint } from './connection.ts'
+import { endpointOf, tokenFileInUse, type Endpoint } from './connection.ts'
 
 export interface CallAnswer<Body> {
   status: number
@@ -26,7 +26,7 @@ export class RejectedError extends ExplainedError {
 
   constructor (cause: ChangewellError, method: string, url: string, headers: IncomingHttpHeaders = {}) {
     const problem: ProblemBody = { ...cause.details, status: cause.status! }
-    super(explainRejection(problem, method) ?? `${url} returned status ${cause.status}.`)
+    super(explainRejection(problem, method, tokenFileInUse()) ?? `${url} returned status ${cause.status}.`)
     this.cause = cause
     this.code = problem.code
     this.problem = problem

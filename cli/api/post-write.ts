@@ -45,8 +45,8 @@ export function explainSubmission<Answer> (answer: Promise<Answer>): Promise<Ans
 
 function explainMissingAuth (error: unknown): never {
   if (!isRejection(error, 'AUTH_NOT_ENABLED')) throw error
-  throw new ExplainedError('nothing was proposed, because only authentication can tell the author ' +
-    `from the person who approves. ${error.message}`)
+  throw new ExplainedError('nothing was proposed, because only authentication can show that ' +
+    `a second person approves. ${error.message}`)
 }
 
 function explainStages (error: unknown): never {

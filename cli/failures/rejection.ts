@@ -4,7 +4,6 @@ import type { StageRequest } from '../../model/rollout-record.ts'
 import type { Violations } from '../../model/schema-violation.ts'
 import { authorText } from '../../presentation/author-text.ts'
 import { stagesText } from '../../model/stage-notation.ts'
-import { tokenFileInUse } from '../api/connection.ts'
 import { explainViolations } from './violations.ts'
 
 /** The parts of a problem document that commands use. */
@@ -58,21 +57,23 @@ const advice: Record<string, [start: string, replacement: string]> = {
 /**
  * Returns the explanation of a node. Replaces advice for HTTP clients with commands. Returns undefined if the response
  * is not from a node.
+ *
+ * @param tokenFile the path of the file with the token of the request, or an empty string
  */
-export function explainRejection (problem: ProblemBody, method: string): string | undefined {
+export function explainRejection (problem: ProblemBody, method: string, tokenFile = ''): string | undefined {
   if (problem.code === 'SCHEMA_VIOLATED') return explainViolations({ violations: [], ...problem })
   // A problem can quote the text of another user, such as a ring, or the response of a hook.
-  const line = explainInLine(problem, method)
+  const line = explainInLine(problem, method, tokenFile)
   return line && escapeLine(line)
 }
 
-function explainInLine (problem: ProblemBody, method: string): string | undefined {
+function explainInLine (problem: ProblemBody, method: string, tokenFile: string): string | undefined {
   const { detail, code = '', tenant, collection, revision } = problem
   const place = `${tenant}/${collection?.replaceAll('/', '%2F')}`
   // The advice has no quotation marks, so the pattern cannot match inside a name.
   const replace = (start: string, text: string): string | undefined => detail?.replace(new RegExp(`${start}[^"]*$`), () => text)
-  if (code === 'UNAUTHENTICATED' && tokenFileInUse() !== '') {
-    return replace(' Send valid credentials', ` Write a valid token to ${tokenFileInUse()}.`)
+  if (code === 'UNAUTHENTICATED' && tokenFile !== '') {
+    return replace(' Send valid credentials', ` Write a valid token to ${tokenFile}.`)
   }
   if (Object.hasOwn(advice, code)) return replace(...advice[code]!)
   if (code === 'PLAN_OUTDATED') return 'the data has changed in the meantime, so nothing was written. Run the command again.'

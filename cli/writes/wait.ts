@@ -31,7 +31,7 @@ export interface WaitOptions {
 const help = {
   wait: 'Wait until all instances have applied the write, such as 30s. ' +
     'Fails if one is late or rejects it. ' +
-    'The time starts after the end of a rollout.',
+    'Follows a rollout to its end first, however long that takes.',
   minConsumers: 'With --wait, fail unless this many instances have applied the write',
   bake: 'After --wait, watch the instances for this time, such as 2m. ' +
     'Fails if one rejects the write, or if more than a quarter of a program crash, ' +

@@ -6,7 +6,7 @@ import { test, type Test } from 'tap'
 import { authority, days, leaf, PemFolder } from '../support/certificates.ts'
 import { files } from '../auth/files.ts'
 import { freePort } from '../support/free-port.ts'
-import { matches } from '../support/matches.ts'
+import { containing, matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { run, type CommandResult } from './command.ts'
@@ -67,9 +67,9 @@ test('names the settings for credentials, and detects that --url is not a node',
   t.match(await errorOf(t, node.url, { CHANGEWELL_TOKEN: 'wrong' }), /[Tt]he token is invalid\. Set --token or --user, or run changewell login\.\n/)
   const tokenFile = join(tempDir(t), 'token')
   writeFileSync(tokenFile, 'wrong')
-  const advice = `Write a valid token to ${tokenFile}.\n`
-  t.match(await errorOf(t, node.url, { CHANGEWELL_TOKEN_FILE: tokenFile }), advice)
-  t.match((await run(t, ['run', 'acme/env', '--url', node.url, '--token-file', tokenFile, '--no-cache', '--', 'true'])).stderr, advice)
+  const advice = containing(`Write a valid token to ${tokenFile}.\n`)
+  matches(t, await errorOf(t, node.url, { CHANGEWELL_TOKEN_FILE: tokenFile }), advice)
+  matches(t, (await run(t, ['run', 'acme/env', '--url', node.url, '--token-file', tokenFile, '--no-cache', '--', 'true'])).stderr, advice)
   const page = 'HTTP/1.1 200 OK\r\ncontent-type: text/html\r\nconnection: close\r\n\r\n<html>'
   const server = createServer((socket) => { socket.on('error', () => {}).end(page) }).listen(0, '127.0.0.1')
   t.teardown(() => { server.close() })

@@ -78,10 +78,9 @@ test('shows the everyday commands on a terminal, and all commands with --all', a
 })
 
 test('shows advanced options and subcommands only in a pipe, and with --all', async (t) => {
-  const advanced = /\brings?\b|--bake|--revert-on-failure|defaults \[|--token-file/
   for (const command of ['put', 'run', 'rollouts', 'tenants create']) {
     const { output } = await runInTerminal(t, [command, '--help'])
-    t.notMatch(output, advanced, command)
+    t.notMatch(output, /\brings?\b|--bake|--revert-on-failure|defaults \[|--token-file/, command)
     t.match(output, new RegExp(`Usage: .*run: changewell help ${command} --all\r\n$`, 's'))
   }
   const all = await runInTerminal(t, ['help', 'put', '--all'])

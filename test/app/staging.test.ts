@@ -10,7 +10,8 @@ const stages: NonNullable<Staging['stages']> = [5, 25].map((percent) => (
 function linesOf (fields: Partial<Forecast>): string[] {
   const { programs = [], untried = [] } = fields
   const counts = { programCount: programs.length, untriedCount: untried.length }
-  return stagingLines(stdout, { stages, forecast: { programs, untried, ...counts, seconds: 1260, gaps: [], ...fields } })
+  const forecast = { programs, untried, ...counts, seconds: 1260, gaps: [], ...fields }
+  return stagingLines(stdout, { stages, forecast })
 }
 
 const program = (name: string, instances: number, stages: number[]) => (

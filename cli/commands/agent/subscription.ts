@@ -18,6 +18,7 @@ import { rolloutsIn } from '../../../model/trial.ts'
 import { cacheDirectory } from '../../../app/config.ts'
 import { nodeTimeoutMs, openCall } from '../../api/call.ts'
 import { clientOptionsOf } from '../../api/client-options.ts'
+import { tokenFileInUse } from '../../api/connection.ts'
 import { missingCollection } from '../../api/subtree.ts'
 import type { Target } from '../../api/target.ts'
 import { explainRejection } from '../../failures/rejection.ts'
@@ -257,7 +258,7 @@ async function openReplica (options: ReplicaOptions, rings: RingChoice | undefin
 }
 
 function explain ({ code, message }: NonNullable<Status['problem']>, tenant: string): string {
-  return explainRejection({ code, detail: message, tenant }, 'GET')!
+  return explainRejection({ code, detail: message, tenant }, 'GET', tokenFileInUse())!
 }
 
 const refusals = ['UNAUTHENTICATED', 'FORBIDDEN', 'TENANT_NOT_FOUND', 'INHERITANCE_UNSUPPORTED']
