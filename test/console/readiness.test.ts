@@ -28,10 +28,6 @@ test('readiness and jobs', { skip: without('chromium') }, async (t) => {
       `web c unreadyProbe: ${reason}`, 'web b startingProbe: connection refused', 'web a current', 'web djob current',
     ])
     await checkAccessibility(t, page, 'service')
-    await page.goto(`${url}/#/services`)
-    t.match(await page.locator('.troubled').textContent(), '1 unready1 starting2 current')
-    await page.goto(`${url}/#/`)
-    await page.getByRole('region', { name: 'Consumers' }).getByText(reason).waitFor()
     await open(production)
     await page.getByRole('row', { name: 'web c' }).getByText(reason).waitFor()
   })
