@@ -24,7 +24,8 @@ interface Options {
 }
 
 /** Creates a tenant with the value "old", and starts instances under the `run` of an earlier release. */
-export async function startOldService (t: Test, cluster: Cluster, { old, tenant, count }: Options): Promise<OldService> {
+export async function startOldService (t: Test, cluster: Cluster, options: Options): Promise<OldService> {
+  const { old, tenant, count } = options
   const node = cluster.nodes[0]!
   const place = { tenant, collection: 'env' }
   const put = (data: string): object => ({ ...place, key: 'MODE', data })
@@ -32,9 +33,10 @@ export async function startOldService (t: Test, cluster: Cluster, { old, tenant,
   await send(node, 'POST', '/imports', { changes })
 
   const settings = { CHANGEWELL_URL: cluster.nodes.map(({ url }) => url).join() }
+  const program: [string, string] = [process.execPath, old]
   const instances = Array.from({ length: count }, (_, index): RunningCommand => {
-    const args = ['run', `${tenant}/env`, '--instance', `web-${index}`, '--restart', '--cache', '.', '--', 'sh', '-c', script]
-    return start(t, args, settings, { program: [process.execPath, old], cwd: tempDir(t) })
+    const args = ['run', `${tenant}/env`, '--instance', `web-${index}`, '--restart', '--cache', '.']
+    return start(t, [...args, '--', 'sh', '-c', script], settings, { program, cwd: tempDir(t) })
   })
   const waitForInstances = (): Promise<void> => waitFor(async () => {
     const ended = instances.find(({ child }) => child.exitCode !== null)
