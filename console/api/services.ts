@@ -116,7 +116,9 @@ export function lineOf (tenant: string): string[] {
 }
 
 /** Groups items by the one of `tops` that contains their tenant. The other items have the key undefined. */
-export function groupByTop<Item extends { tenant: string }> (items: Item[], tops: string[]): Map<string | undefined, Item[]> {
+export function groupByTop<Item extends { tenant: string }> (
+  items: Item[], tops: string[]
+): Map<string | undefined, Item[]> {
   const known = new Set(tops)
   return groupBy(items, ({ tenant }) => lineOf(tenant).findLast((name) => known.has(name)))
 }

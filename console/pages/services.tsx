@@ -26,7 +26,7 @@ const updateSeconds = 10
 const gitSeconds = 30
 const shownMax = 200
 
-/** The first page: what waits for the caller, and one row for each environment of each service. */
+/** The first page has the decisions of the caller, and one row for each environment of each service. */
 export function ServicesPage () {
   const { admin, read } = useCaller()
   return (
@@ -89,6 +89,7 @@ function Services ({ tenants }: { tenants: readonly Tenant[] }) {
     const rows = environmentsOf(service).map(rowOf)
     return { service, rows, rank: Math.min(...rows.map((row) => tones.indexOf(toneOf(row)))) }
   }).sort((a, b) => a.rank - b.rank)
+  const hasGit = (git.value?.states.size ?? 0) > 0
 
   return (
     <>
@@ -109,7 +110,7 @@ function Services ({ tenants }: { tenants: readonly Tenant[] }) {
       {search === '' && <Attention activity={known} instances={list?.consumers ?? []} services={services} />}
       {groups.length === 0
         ? <p class='panel empty'>No service has this name.</p>
-        : <ServiceTable groups={groups.slice(0, shownMax)} coverage={coverageOf(consumers)} hasGit={(git.value?.states.size ?? 0) > 0} />}
+        : <ServiceTable groups={groups.slice(0, shownMax)} coverage={coverageOf(consumers)} hasGit={hasGit} />}
       {groups.length > shownMax && <p class='muted'>To find the other {numberText(groups.length - shownMax)}, search for a name.</p>}
     </>
   )

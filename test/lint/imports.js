@@ -78,8 +78,9 @@ const layers = {
   'console/parts/': ['console/api/', 'presentation/', ...base],
   'console/api/': ['presentation/', ...base],
   'console/manual/': ['presentation/', ...base],
-  // This program starts a node with the helpers of the tests.
-  'console/screenshots.ts': ['console/', 'test/'],
+  // These files run in Node.js, and start instances with the client library.
+  'console/screenshots.ts': ['console/', 'clients/node/src/'],
+  'console/example-data.ts': ['clients/node/src/', 'presentation/', ...base],
 }
 
 const withoutFastify = /^(discovery|storage|presentation|formats|model|lib)\//

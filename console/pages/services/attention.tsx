@@ -20,7 +20,7 @@ interface Props {
   services: Service[]
 }
 
-/** What waits for the caller, and what has gone wrong. Shows nothing on a quiet day. */
+/** Shows the decisions that wait for the caller and the recent failures, or nothing. */
 export function Attention ({ activity: { active, recent, partial }, instances, services }: Props) {
   const programs = [...groupBy(instances.filter(isFailing), programOf).values()]
   const stopped = partial.filter(({ state }) => state !== 'running')

@@ -31,7 +31,6 @@ interface Extra {
   isManaged: boolean
 }
 
-/** A difference that no rollout explains. */
 type Finding = LeftOutItem | Extra
 
 /**
@@ -95,9 +94,12 @@ export async function compareWithGit (
 /** A node compares one tenant at a time for each caller. */
 async function readLeftOut (roots: string[], signal: AbortSignal): Promise<LeftOut> {
   const lists: LeftOut[] = []
-  for (const root of roots) lists.push(await get(url`tenants/${root}/left-out?inherit=true`, signal))
+  for (const root of roots) {
+    lists.push(await get(url`tenants/${root}/left-out?inherit=true`, signal))
+  }
   // A default reaches several roots.
-  const items = new Map(lists.flatMap((list) => list.items).map((item) => [JSON.stringify(item), item]))
+  const all = lists.flatMap((list) => list.items)
+  const items = new Map(all.map((item) => [JSON.stringify(item), item]))
   return {
     items: [...items.values()],
     rollingCount: lists.reduce((sum, { rollingCount }) => sum + rollingCount, 0),
@@ -106,11 +108,15 @@ async function readLeftOut (roots: string[], signal: AbortSignal): Promise<LeftO
 }
 
 function extrasOf ({ tenants }: Usage, { keyCounts }: Managed): Extra[] {
-  return tenants.flatMap(({ name: tenant, collections }) => collections.flatMap(({ name, keys }) => {
-    const inGit = keyCounts.get(tenant)?.get(name)
-    const count = keys - (inGit ?? 0)
-    return count > 0 ? [{ tenant, collection: name, count, isManaged: inGit !== undefined }] : []
-  }))
+  const extras: Extra[] = []
+  for (const { name: tenant, collections } of tenants) {
+    for (const { name: collection, keys } of collections) {
+      const inGit = keyCounts.get(tenant)?.get(collection)
+      const count = keys - (inGit ?? 0)
+      if (count > 0) extras.push({ tenant, collection, count, isManaged: inGit !== undefined })
+    }
+  }
+  return extras
 }
 
 function isDifference (finding: Finding): boolean {

@@ -47,7 +47,7 @@ export function isFailing (instance: Consumer): boolean {
     !isFailedCanary(instance)
 }
 
-/** Its rollout tells of it. It stays listed for an hour, also after another has replaced it. */
+/** Such a canary stays listed for an hour, also after another instance has replaced it. */
 export function isFailedCanary ({ state, rejected }: Consumer): boolean {
   return state === 'failed' && rejected?.trial !== undefined
 }
@@ -63,10 +63,12 @@ export function freezesOf (tenant: string, list: ProtectionList): ShownFreeze[] 
   return [...freezes, ...below.freezes.filter(({ isDeleted }) => !isDeleted)]
 }
 
-export function rolloutsOf (tenant: string, instances: Consumer[], activity: Activity): RowRollout[] {
+export function rolloutsOf (
+  tenant: string, instances: Consumer[], activity: Activity
+): RowRollout[] {
   const tried = new Set(instances.flatMap(({ trials = [] }) => trials))
   const found = new Map<number, RowRollout>()
-  // Only its canaries tell of a rollout that the caller cannot find.
+  // The canaries also report the rollouts that the caller cannot read.
   for (const id of tried) found.set(id, { id, state: 'running' })
   // The canaries of an aborted rollout return in waves.
   for (const { id } of [...activity.recent, ...activity.partial]) found.delete(id)
