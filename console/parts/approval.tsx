@@ -3,6 +3,7 @@ import type { Change } from '../api/change.ts'
 import { Commit } from './commit.tsx'
 import { Notice } from './notice.tsx'
 import { link } from './route.ts'
+import { toMarkers } from './text/invisible.ts'
 
 export function approverText ({ approver, approverRoot }: Pick<Change, 'approver' | 'approverRoot'>): string | undefined {
   return authorText(approver, approverRoot === undefined ? {} : { root: approverRoot })
@@ -30,7 +31,7 @@ export function hasOrigin (change: Change): boolean {
 export function Bypass ({ change, isBrief = false }: { change: Change, isBrief?: boolean }) {
   const text = bypassText(change)
   if (text === undefined) return null
-  return isBrief ? <><span class='badge delete' title={text}>{text}</span> </> : <Notice kind='warning'><b>{text}</b></Notice>
+  return isBrief ? <><span class='badge delete' title={toMarkers(text)}>{text}</span> </> : <Notice kind='warning'><b>{text}</b></Notice>
 }
 
 /** Names the proposal, the approver and the commit of a change. Shows nothing for a direct write. */

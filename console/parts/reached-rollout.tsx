@@ -20,7 +20,7 @@ export function ReachedRolloutCard ({ rollout }: { rollout: ReachedRollout }) {
       <div class='card-head'>
         <h3><span class={`pill tone-${tone}`}>{label}</span> {message} <span class='muted'>#{id}</span></h3>
         <Moment time={updatedAt} />
-        <small class='muted'>{author ?? 'anonymous'}<Commit of={rollout} hasLink /></small>
+        <small class='muted'>{author ?? 'anonymous'}<Commit of={rollout} hasLink isBrief /></small>
       </div>
       {reason !== undefined && <div class='card-foot'><Cause rollout={rollout} canaries={canaries} /></div>}
       {keys.map(({ tenant, collection, key, from }, at) => (
