@@ -36,7 +36,7 @@ export function LeasesPage ({ after }: { after: string | null }) {
             authorText(lease.holder, lease) ?? <span key='holder' class='muted'>anonymous</span>,
             `${ageText(lease.secondsLeft)} of ${ageText(lease.ttlSeconds)}`,
             <Keys key='keys' {...lease} />,
-            <button key='revoke' class='danger' aria-label={`Revoke ${lease.id}`} onClick={() => { revoke(lease).catch(setFailure) }}>Revoke</button>,
+            <button key='revoke' class='quiet danger' aria-label={`Revoke ${lease.id}`} onClick={() => { revoke(lease).catch(setFailure) }}>Revoke</button>,
           ])}
         />
       )}

@@ -35,5 +35,10 @@ export function Audit () {
 
 function detailsText (details: Record<string, unknown>): string {
   return Object.entries(details).filter(([, value]) => value !== '')
-    .map(([name, value]) => `${name}: ${typeof value === 'string' ? value : JSON.stringify(value)}`).join(', ')
+    .map(([name, value]) => `${name}: ${detailText(value)}`).join(' · ')
+}
+
+function detailText (value: unknown): string {
+  if (Array.isArray(value)) return value.length === 0 ? 'none' : value.map(detailText).join(', ')
+  return typeof value === 'string' ? value : JSON.stringify(value)
 }

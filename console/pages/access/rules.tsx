@@ -51,8 +51,8 @@ export function Rules () {
             <b key='subject' class='wrapped'>{rule.subject}</b>,
             <RightsView key='rights' rights={rule} />,
             <span key='actions' class='labelled'>
-              <button aria-label={toMarkers(`Edit ${rule.subject}`)} onClick={() => setEdited(rule)}>Edit</button>
-              <button aria-label={toMarkers(`Delete ${rule.subject}`)} class='danger' onClick={() => remove(rule.subject)}>Delete</button>
+              <button aria-label={toMarkers(`Edit ${rule.subject}`)} class='quiet' onClick={() => setEdited(rule)}>Edit</button>
+              <button aria-label={toMarkers(`Delete ${rule.subject}`)} class='quiet danger' onClick={() => remove(rule.subject)}>Delete</button>
             </span>,
           ].slice(0, headings.length))}
         />
@@ -66,6 +66,7 @@ export function Rules () {
             </>
           )}
           <RightsFields rights={edited ?? undefined} offered={{ admin: true, metrics: true }} />
+          {edited !== null && <div class='muted'>Saving replaces these rights: <RightsView rights={edited} /></div>}
         </FormDialog>
       )}
     </section>

@@ -69,8 +69,8 @@ export function Tokens () {
             token.lastUsedAt === null ? 'never' : <Moment key='use' time={token.lastUsedAt} />,
             mayManage(caller, token) && (
               <span key='actions' class='labelled'>
-                <button aria-label={`Rotate ${token.name}`} onClick={() => setTask({ type: 'rotate', name: token.name })}>Rotate</button>
-                <button aria-label={`Revoke ${token.name}`} class='danger' onClick={() => { revoke(token.name).catch(setWriteError) }}>Revoke</button>
+                <button aria-label={`Rotate ${token.name}`} class='quiet' onClick={() => setTask({ type: 'rotate', name: token.name })}>Rotate</button>
+                <button aria-label={`Revoke ${token.name}`} class='quiet danger' onClick={() => { revoke(token.name).catch(setWriteError) }}>Revoke</button>
               </span>
             ),
           ])}
