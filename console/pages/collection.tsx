@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks'
 import { get, url } from '../api/call.ts'
 import { canPropose, canWrite, useCaller } from '../api/caller.ts'
 import { useLoaded } from '../api/load.ts'
+import { Dropdown } from '../parts/dropdown.tsx'
 import { Export } from '../parts/export.tsx'
 import { Import } from '../parts/import.tsx'
 import { lazy } from '../parts/lazy.tsx'
@@ -42,28 +43,32 @@ export function CollectionPage ({ tenant, collection }: { tenant: string, collec
     if (mayLeavePage()) setPrefix(field.value)
     else field.value = prefix
   }
+  const mayChange = canPropose(caller, tenant)
+  const openImport = (): void => {
+    setDialog('import')
+    setImports(imports + 1)
+  }
   return (
     <>
       <div class='heading'>
         <h1>{collection}</h1>
         {isShared && <span class='badge'>shared</span>}
         {facts !== undefined && <Source tenant={tenant} value={facts} />}
-        <a class='button' href={link(['compare', tenant, collection])}>Compare</a>
-        {canPropose(caller, tenant) && (
-          <NameForm label='New key' onCreate={(name) => { location.hash = link(['data', tenant, collection, name]) }} />
+        {mayChange && (
+          <NameForm label='New key' isPrimary onCreate={(name) => { location.hash = link(['data', tenant, collection, name]) }} />
         )}
-      </div>
-      <div class='toolbar'>
-        <input
-          type='search' class='key-search' aria-label='Search keys by prefix' placeholder='Search keys by prefix'
-          value={prefix} onInput={({ currentTarget }) => search(currentTarget)}
-        />
-        <a class='button' href={link(['changes'], isOwn ? { tenant, collection } : { tenant })}>Changes</a>
-        <button onClick={() => setDialog('schemas')}>Schemas</button>
-        {canWrite(caller, tenant) && facts !== undefined && <button onClick={() => setDialog('sharing')}>{isShared ? 'Unshare' : 'Share'}</button>}
-        {isOwn && <button onClick={() => setDialog('export')}>Export</button>}
-        {isOwn && <button onClick={() => { setDialog('import'); setImports(imports + 1) }}>{canPropose(caller, tenant) ? 'Import' : 'Preview a file'}</button>}
-        {canPropose(caller, tenant) && isOwn && <button onClick={() => setDialog('revert')}>Revert</button>}
+        <Dropdown label='Actions'>
+          <a href={link(['compare', tenant, collection])}>Compare</a>
+          <a href={link(['changes'], isOwn ? { tenant, collection } : { tenant })}>Changes</a>
+          <hr />
+          {isOwn && <button onClick={openImport}>{mayChange ? 'Import' : 'Preview a file'}</button>}
+          {isOwn && <button onClick={() => setDialog('export')}>Export</button>}
+          {mayChange && isOwn && <button onClick={() => setDialog('revert')}>Revert</button>}
+          <button onClick={() => setDialog('schemas')}>Schemas</button>
+          {canWrite(caller, tenant) && facts !== undefined && (
+            <button onClick={() => setDialog('sharing')}>{isShared ? 'Unshare' : 'Share'}</button>
+          )}
+        </Dropdown>
       </div>
       {dialog === 'export' && <Export tenant={tenant} collection={collection} onClose={close} />}
       {dialog === 'import' && <Import key={imports} tenant={tenant} collection={collection} onDone={finish} onClose={close} />}
@@ -73,7 +78,14 @@ export function CollectionPage ({ tenant, collection }: { tenant: string, collec
       {written !== undefined && dialog === null && (
         <Spread key={written.revision} {...written} onUndone={() => { setWritten(undefined); reload() }} />
       )}
-      <KeyTable key={`${attempt} ${prefix}`} tenant={tenant} collection={collection} prefix={prefix} />
+      <input
+        type='search' class='search' aria-label='Search keys by prefix' placeholder='Search keys by prefix'
+        value={prefix} onInput={({ currentTarget }) => search(currentTarget)}
+      />
+      <KeyTable
+        key={`${attempt} ${prefix}`} tenant={tenant} collection={collection} prefix={prefix}
+        onImport={mayChange && isOwn && dialog === null ? openImport : null}
+      />
     </>
   )
 }

@@ -56,14 +56,14 @@ function Sections ({ whole, view }: { whole: Service, view: View }) {
         <Notice kind='warning'>This page shows {environmentsMax} of {whole.environments.length} environments. The others are under Data.</Notice>
       )}
       <Rollouts roots={rootsOf(service)} />
-      <section aria-label='Values'>
-        <div class='heading'><h2>Values</h2><span class='muted'>Select a value to open it.</span></div>
+      <section class='service-values' aria-label='Values'>
+        <div class='heading'><h2>Values</h2><span class='muted wide'>Select a value to open it.</span></div>
         <Failure error={error} />
         {comparison?.collection === '' && (
           <p class='panel empty'>This service has no values yet. Create a collection in <a class='inline' href={link(['data', tenants[0]!])}>{tenants[0]}</a>.</p>
         )}
         {comparison !== undefined && comparison.collection !== '' && (
-          <Keys comparison={comparison} view={view} show={show} onWritten={reload} hasFixedColumns />
+          <Keys comparison={comparison} view={view} show={show} onWritten={reload} environments={environments} />
         )}
       </section>
       <div class='overview'>

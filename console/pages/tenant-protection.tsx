@@ -12,36 +12,52 @@ import { FormDialog } from '../parts/form-dialog.tsx'
 import { ProtectionNotice } from '../parts/restrictions.tsx'
 import { listText } from '../parts/text/format.ts'
 
-/** The protection of a tenant, and the buttons that protect and freeze it. */
-export function TenantProtection ({ tenant }: { tenant: string }) {
+export type ProtectionTask = keyof typeof dialogs
+
+/** The buttons that protect and freeze a tenant, for its menu. */
+export function ProtectionActions ({ tenant, onChoose }: { tenant: string, onChoose: (task: ProtectionTask) => void }) {
   const { admin, write, approve = [] } = useCaller()
+  const { list, isSupported } = useProtections()
+  const mayFreeze = [...write, ...approve].some((pattern) => patternCovers(pattern, tenant))
+  if (!isSupported || !(admin || mayFreeze)) return null
+  const hasOwn = list.protections.some((each) => each.tenant === tenant)
+  const isFrozen = list.freezes.some((each) => each.tenant === tenant)
+  return (
+    <>
+      <hr />
+      {mayFreeze && <button onClick={() => onChoose(isFrozen ? 'unfreeze' : 'freeze')}>{isFrozen ? 'Unfreeze' : 'Freeze'}</button>}
+      {admin && <button onClick={() => onChoose('protect')}>{hasOwn ? 'Edit protection' : 'Protect'}</button>}
+      {admin && hasOwn && <button onClick={() => onChoose('unprotect')}>Unprotect</button>}
+    </>
+  )
+}
+
+interface Props {
+  tenant: string
+  /** The open dialog */
+  task: ProtectionTask | undefined
+  onClose: () => void
+}
+
+/** The protection of a tenant, and the dialogs that change it. */
+export function TenantProtection ({ tenant, task, onClose }: Props) {
   const { list, isSupported, reload } = useProtections()
-  const [dialog, setDialog] = useState<keyof typeof dialogs>()
   const [result, setResult] = useState('')
   if (!isSupported) return null
   const { protection } = statusOf(list, tenant)
   const own = list.protections.find((each) => each.tenant === tenant)
-  const mayFreeze = [...write, ...approve].some((pattern) => patternCovers(pattern, tenant))
-  const isFrozen = list.freezes.some((each) => each.tenant === tenant)
-  const open = (name: keyof typeof dialogs) => () => { setResult(''); setDialog(name) }
-  const close = (): void => setDialog(undefined)
-  const Dialog = dialog && dialogs[dialog]
+  const Dialog = task && dialogs[task]
   return (
     <section aria-label='Protection and freeze' class='protection'>
       {protection === undefined
         ? <p class='muted'>{own === undefined ? 'This tenant is not protected.' : 'No protection of an ancestor applies here.'}</p>
         : <ProtectionNotice protections={[protection]}>Each change of a value starts a rollout.</ProtectionNotice>}
-      <div class='actions'>
-        {admin && <button onClick={open('protect')}>{own === undefined ? 'Protect' : 'Edit protection'}</button>}
-        {admin && own !== undefined && <button onClick={open('unprotect')}>Unprotect</button>}
-        {mayFreeze && <button onClick={open(isFrozen ? 'unfreeze' : 'freeze')}>{isFrozen ? 'Unfreeze' : 'Freeze'}</button>}
-      </div>
       <p role='status'>{result}</p>
       {Dialog !== undefined && (
         <Dialog
-          tenant={tenant} current={own ?? protection} onClose={close}
+          tenant={tenant} current={own ?? protection} onClose={onClose}
           above={statusOf(list, parentOf(tenant)).protection}
-          onDone={(text) => { setResult(text); close(); reload() }}
+          onDone={(text) => { setResult(text); onClose(); reload() }}
         />
       )}
     </section>
@@ -70,6 +86,12 @@ function Protect ({ tenant, current, onDone, onClose }: DialogProps) {
   return (
     <FormDialog title={`Protect ${tenant}`} action='Protect' onSubmit={protect} onClose={onClose}>
       <p>Each change of an own or inherited value then needs a rollout, in this tenant and below it.</p>
+      {current !== undefined && (
+        <p class='muted'>
+          Until now, the stages are <code>{stagesText(current.stages)}</code>
+          {current.exempt.length > 0 && `, except for ${listText(current.exempt)}`}.
+        </p>
+      )}
       <label>
         Stages
         <input

@@ -5,6 +5,8 @@ import { roleOf, useCaller } from '../api/caller.ts'
 import { bytesText, numberText } from '../../lib/amounts.ts'
 import { useLoaded } from '../api/load.ts'
 import { Consumers } from '../parts/consumers.tsx'
+import { Dropdown } from '../parts/dropdown.tsx'
+import { FormDialog } from '../parts/form-dialog.tsx'
 import { NameForm } from '../parts/name-form.tsx'
 import { Failure } from '../parts/notice.tsx'
 import { Recipients } from '../parts/recipients.tsx'
@@ -17,7 +19,7 @@ import { link } from '../parts/route.ts'
 import { submitChanges, type SentChange } from '../api/submission.ts'
 import { isBelow, readCollections } from '../api/tenants.ts'
 import type { Written } from '../api/written.ts'
-import { TenantProtection } from './tenant-protection.tsx'
+import { ProtectionActions, TenantProtection, type ProtectionTask } from './tenant-protection.tsx'
 
 interface Props {
   tenant: string
@@ -27,10 +29,14 @@ interface Props {
   onCreated: () => void
 }
 
+const ringText = 'A ring sees all values of this tenant, and a stage can name it instead of a percentage.'
+
 /** The own and inherited collections of a tenant with their sizes, and its consumers, rings and recipients. */
 export function TenantPage ({ tenant, all, onCreated }: Props) {
   const role = roleOf(useCaller(), tenant)
   const [isReverting, setReverting] = useState(false)
+  const [isAddingRing, setAddingRing] = useState(false)
+  const [protectionTask, setProtectionTask] = useState<ProtectionTask>()
   const [written, setWritten] = useState<Written>()
   const { value: collections, error, reload } = useLoaded(async (signal) => {
     const [usage, list] = await Promise.all([get<Usage>(url`usage?limit=1&tenant=${tenant}`, signal), readCollections(tenant, signal)])
@@ -43,11 +49,13 @@ export function TenantPage ({ tenant, all, onCreated }: Props) {
     await call(url`tenants/${tenant}/collections`, { method: 'POST', body: JSON.stringify({ name }) })
     location.hash = link(['data', tenant, name])
   }
-  const createRing = async (segment: string): Promise<void> => {
+  const createRing = async (form: FormData): Promise<void> => {
+    const segment = String(form.get('name'))
     if (segment.includes('/')) throw new Error('Enter only the last segment of the name, such as canary.')
     const name = `${tenant}/${segment}`
     if (role !== 'write') return await propose({ type: 'tenant-create', tenant: name, ring: true })
     await call('tenants', { method: 'POST', body: JSON.stringify({ name, ring: true }) })
+    setAddingRing(false)
     onCreated()
   }
   const below = all.filter(({ name, ring }) => ring && isBelow(name, tenant))
@@ -56,12 +64,29 @@ export function TenantPage ({ tenant, all, onCreated }: Props) {
     <>
       <div class='heading'>
         <h1>{tenant}</h1>
-        <a class='button' href={link(['compare', tenant])}>Compare</a>
-        <a class='button' href={link(['changes'], { tenant })}>Changes</a>
-        {role !== 'read' && <button onClick={() => setReverting(true)}>Revert</button>}
-        {role !== 'read' && <NameForm label='New collection' action={action} onCreate={createCollection} />}
+        {role !== 'read' && <NameForm label='New collection' action={action} isPrimary onCreate={createCollection} />}
+        <Dropdown label='Actions'>
+          <a href={link(['compare', tenant])}>Compare</a>
+          <a href={link(['changes'], { tenant })}>Changes</a>
+          {collections !== undefined && <ProtectionActions tenant={tenant} onChoose={setProtectionTask} />}
+          {role !== 'read' && (
+            <>
+              <hr />
+              <button onClick={() => setReverting(true)}>Revert</button>
+              <button onClick={() => setAddingRing(true)}>New ring</button>
+            </>
+          )}
+        </Dropdown>
       </div>
-      {collections !== undefined && <TenantProtection tenant={tenant} />}
+      {collections !== undefined && (
+        <TenantProtection tenant={tenant} task={protectionTask} onClose={() => setProtectionTask(undefined)} />
+      )}
+      {isAddingRing && (
+        <FormDialog title='New ring' action={action} onSubmit={createRing} onClose={() => setAddingRing(false)}>
+          <p>{ringText}</p>
+          <label>Name<input name='name' required autoFocus spellcheck={false} autocapitalize='off' autocomplete='off' /></label>
+        </FormDialog>
+      )}
       {isReverting && (
         <Revert
           tenant={tenant} onCancel={() => setReverting(false)}
@@ -89,20 +114,21 @@ export function TenantPage ({ tenant, all, onCreated }: Props) {
       {collections !== undefined && (
         <>
           <Consumers tenant={tenant} />
-          <section aria-label='Rings'>
-            <div class='heading'>
-              <h2>Rings</h2>
-              {role !== 'read' && <NameForm label='New ring' action={action} onCreate={createRing} />}
-            </div>
-            <p class='muted'>A ring sees all values of this tenant, and a stage can name it instead of a percentage.</p>
-            <div class='actions'>
-              {rings.map((ring) => <a key={ring} class='button' href={link(['data', `${tenant}/${ring}`])}>{ring}</a>)}
-            </div>
-          </section>
+          {rings.length > 0 && <Rings tenant={tenant} names={rings} />}
           <Recipients tenant={tenant} />
         </>
       )}
     </>
+  )
+}
+
+function Rings ({ tenant, names }: { tenant: string, names: string[] }) {
+  return (
+    <section aria-label='Rings'>
+      <h2>Rings</h2>
+      <p class='muted'>{ringText}</p>
+      <p class='labelled'>{names.map((name) => <a key={name} href={link(['data', `${tenant}/${name}`])}>{name}</a>)}</p>
+    </section>
   )
 }
 

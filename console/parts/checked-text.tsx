@@ -68,7 +68,7 @@ export function CheckedText ({ label, content, isJson, fault, violations, onInpu
         <textarea
           ref={field} aria-label={label} aria-invalid={fault !== null || shown.length > 0} aria-describedby='faults'
           spellcheck={false} autocapitalize='off' autocomplete='off' value={content}
-          rows={Math.min(Math.max(content.split('\n').length + 1, 8), 30)}
+          rows={Math.min(Math.max(content.split('\n').length + 1, 4), 30)}
           onInput={({ currentTarget }) => onInput(currentTarget.value)} onScroll={scrollCopy}
         />
       </div>

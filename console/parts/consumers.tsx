@@ -1,6 +1,7 @@
 import {
   conditionsIn, gapsOf, probeFailureOf, type Condition, type Consumer, type ConsumerList,
 } from '../../model/consumer.ts'
+import { instanceLabel } from '../../presentation/caught.ts'
 import { kindOf, labelOf, triedRolloutsOf, type Reporter } from '../../presentation/workloads.ts'
 import { get, url } from '../api/call.ts'
 import { countText, numberText } from '../../lib/amounts.ts'
@@ -9,6 +10,7 @@ import { link } from './route.ts'
 import { Moment } from './moment.tsx'
 import { Failure, Notice } from './notice.tsx'
 import { Table } from './table.tsx'
+import { toMarkers } from './text/invisible.ts'
 
 /** The node stops counting the lag here. */
 const lagMax = 1000
@@ -19,22 +21,27 @@ const kindMeanings = {
   'extra instance': 'It runs beside its workload, and only while it tries a rollout.',
 }
 
-/** The programs that read a tenant or its descendants, and how far they are. */
+/** The instances that read a tenant or its descendants, and how far they are. */
 export function Consumers ({ tenant }: { tenant: string }) {
   const { value, error } = useLoaded((signal) => get<ConsumerList>(url`tenants/${tenant}/consumers?descendants=true&limit=100`, signal), [], 2)
   const total = value === undefined ? 0 : totalOf(value)
   return (
     <section>
       <div class='heading'>
-        <h2>Consumers</h2>
+        <h2>Instances</h2>
         {value !== undefined && <ConsumerCounts counts={conditionsIn(value)} />}
       </div>
       <Failure error={error} />
       {value !== undefined && <Gaps list={value} />}
-      {value !== undefined && total === 0 && <p class='muted'>No program reports that it reads this tenant. Replicas, changewell sync and changewell run report by default.</p>}
+      {value !== undefined && total === 0 && (
+        <p class='muted'>
+          No instance reports that it reads this tenant. <code>changewell run</code>, <code>changewell sync</code> and the
+          libraries report by default.
+        </p>
+      )}
       {value !== undefined && total > 0 && (
         <Table
-          label='Consumers' headings={['Name', 'State', 'Tenant', 'Revision', 'Lag', 'Last report']}
+          label='Instances' headings={['Name', 'State', 'Tenant', 'Revision', 'Lag', 'Last report']}
           rows={value.consumers.map((consumer) => [
             <Name key='name' consumer={consumer} />,
             <Status key='state' consumer={consumer} />,
@@ -65,10 +72,15 @@ export function totalOf ({ counts }: ConsumerList): number {
 }
 
 export function Name ({ consumer }: { consumer: Consumer }) {
-  return <span>{consumer.name} <span class='muted'>{consumer.instance}</span><Kind reporter={consumer} /></span>
+  const { name, instance } = consumer
+  return (
+    <span>
+      {name} <span class='muted' title={toMarkers(instance)}>{instance && instanceLabel(consumer)}</span><Kind reporter={consumer} />
+    </span>
+  )
 }
 
-/** Marks a report that does not come from an ordinary process. */
+/** Labels a report that does not come from an ordinary instance. */
 export function Kind ({ reporter }: { reporter: Reporter }) {
   const kind = kindOf(reporter)
   return kind === undefined ? null : <span class='badge kind' title={kindMeanings[kind]}>{kind}</span>
@@ -83,7 +95,7 @@ export function Status ({ consumer }: { consumer: Consumer }) {
   return (
     <span>
       <span class={`state ${replaced ? 'late' : label}`}>{replaced ? 'replaced' : label}</span>
-      {triedRolloutsOf(consumer).map((id) => <a key={id} class='badge trial' href={link(['rollouts', String(id)])}>trial #{id}</a>)}
+      {triedRolloutsOf(consumer).map((id) => <a key={id} class='badge trial' href={link(['rollouts', String(id)])}>canary of #{id}</a>)}
       {revoked && <span class='reason'>Its credentials can no longer read the tenant.</span>}
       {replaced && <span class='reason'>A later write has replaced the value.</span>}
       {rejected !== undefined && state !== 'current' && (
@@ -99,5 +111,5 @@ export function Gaps ({ list }: { list: ConsumerList }) {
 }
 
 export function GapNotice ({ gaps }: { gaps: string[] }) {
-  return gaps.length === 0 ? null : <Notice kind='warning'>Consumers can be missing. {gaps.join(' ')}</Notice>
+  return gaps.length === 0 ? null : <Notice kind='warning'>Instances can be missing. {gaps.join(' ')}</Notice>
 }

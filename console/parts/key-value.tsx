@@ -7,6 +7,7 @@ import { isSubmitted, type DryRun, type Send, type Submission } from '../api/sub
 import { isConflict, writeKey, type KeyWrite } from '../api/write-key.ts'
 import type { Written } from '../api/written.ts'
 import { DiffView } from './diff-view.tsx'
+import { Dropdown } from './dropdown.tsx'
 import { Expiry } from './expiry.tsx'
 import { FlagPanel } from './flag/flag-panel.tsx'
 import { KeyAuthor } from './key-author.tsx'
@@ -24,7 +25,7 @@ interface Props extends Place {
   name: string
   title: ComponentChildren
   onWritten: (written: Written) => void
-  /** More buttons. The value is null if the key does not exist. */
+  /** More buttons and links, for a menu. The value is null if the key does not exist. */
   actions?: (value: StoredKey | null) => ComponentChildren
   /** Content below the value, while the editor is closed */
   children: (value: StoredKey | null, reload: () => void) => ComponentChildren
@@ -66,6 +67,12 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
   const source = current === null ? null : sourceOf(tenant, current)
   const showsRemoval = isRemoving && (source === 'own' || source === 'overridden')
   const isIdle = !isEditing && !showsRemoval
+  const facts = current !== null && <Facts {...place} value={current} />
+  const removeButton = mayChange && (source === 'own' || source === 'overridden') && (
+    <button class={source === 'own' ? 'danger' : ''} onClick={() => setRemoving(true)}>
+      {source === 'own' ? 'Delete' : 'Reset to default'}
+    </button>
+  )
   return (
     <>
       <div class='heading'>
@@ -75,12 +82,11 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
             {source === null ? 'Create' : source === 'inherited' ? 'Override' : 'Edit'}
           </button>
         )}
-        {mayChange && isIdle && source === 'overridden' && <button onClick={() => setRemoving(true)}>Reset to default</button>}
-        {mayChange && isIdle && source === 'own' && <button class='danger' onClick={() => setRemoving(true)}>Delete</button>}
-        {isIdle && actions?.(current)}
+        {isIdle && (actions === undefined ? removeButton : <Dropdown label='Actions'>{actions(current)}{removeButton}</Dropdown>)}
       </div>
       <Failure error={error} />
-      {current === null ? <p class='muted'>This key does not exist.</p> : <Facts {...place} value={current} />}
+      {current === null && <p class='muted'>This key does not exist.</p>}
+      {isEditing && facts}
       {current === null && <SimilarKey {...place} name={name} />}
       {isRejected && isRemoving && <Notice kind='warning'>Another write changed this key, so your request deleted nothing.</Notice>}
       {isRejected && isEditing && current !== edited && (
@@ -103,6 +109,7 @@ export function KeyValue ({ tenant, collection, name, title, onWritten, actions,
       )}
       {isIdle && <FlagPanel {...place} name={name} value={current} reload={reload} onWritten={onWritten} />}
       {!isEditing && current !== null && <ValueView json={current.data} />}
+      {!isEditing && facts}
       {isIdle && current?.previousJson !== undefined && (
         <section aria-label='Permanent value'>
           <p class='muted'>This permanent value returns after the TTL:</p>

@@ -1,5 +1,5 @@
-import { useEffect, useRef } from 'preact/hooks'
 import type { Caller } from '../../presentation/responses.ts'
+import { Dropdown } from './dropdown.tsx'
 import { link } from './route.ts'
 
 const daily = { '': 'Services', data: 'Data', proposals: 'Proposals', changes: 'Changes' }
@@ -10,19 +10,6 @@ const aliases = new Map([['services', ''], ['rollouts', 'proposals']])
 
 /** @param page the first name in the current address */
 export function Menu ({ caller, page }: { caller: Caller, page: string }) {
-  const more = useRef<HTMLDetailsElement>(null)
-  useEffect(() => {
-    const close = ({ target }: Event): void => {
-      if (!more.current!.firstElementChild!.contains(target as Node)) more.current!.open = false
-    }
-    addEventListener('click', close)
-    return () => removeEventListener('click', close)
-  }, [])
-  const onKeyDown = ({ key }: KeyboardEvent): void => {
-    if (key !== 'Escape') return
-    more.current!.open = false
-    more.current!.querySelector('summary')!.focus()
-  }
   const current = aliases.get(page) ?? page
   const offered = (pages: Record<string, string>) => Object.entries(pages).filter(([name]) => isOffered(name, caller))
   const linksTo = (pages: Record<string, string>) => offered(pages).map(([name, title]) => (
@@ -33,15 +20,12 @@ export function Menu ({ caller, page }: { caller: Caller, page: string }) {
   return (
     <nav aria-label='Pages'>
       {linksTo(daily)}
-      <details class='more' ref={more} onKeyDown={onKeyDown}>
-        <summary>More</summary>
-        <div class='panel'>
-          {linksTo(rare)}
-          <hr />
-          <a href='changewell.mjs' download>Command line</a>
-          <a href='documentation'>API</a>
-        </div>
-      </details>
+      <Dropdown label='More'>
+        {linksTo(rare)}
+        <hr />
+        <a href='changewell.mjs' download>Command line</a>
+        <a href='documentation'>API</a>
+      </Dropdown>
     </nav>
   )
 }

@@ -7,15 +7,17 @@ interface Props {
   label: string
   /** Text of the button that sends the form */
   action?: string
+  /** True for the main action of a page */
+  isPrimary?: boolean
   onCreate: (name: string) => Promise<void> | void
 }
 
 /** A button that asks for the name of a new object. */
-export function NameForm ({ label, action = 'Create', onCreate }: Props) {
+export function NameForm ({ label, action = 'Create', isPrimary = false, onCreate }: Props) {
   const [isOpen, setOpen] = useState(false)
   const [error, setError] = useState<Error>()
   const [isBusy, setBusy] = useState(false)
-  if (!isOpen) return <button onClick={() => setOpen(true)}>{label}</button>
+  if (!isOpen) return <button class={isPrimary ? 'primary' : ''} onClick={() => setOpen(true)}>{label}</button>
   const onSubmit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
     setBusy(true)

@@ -87,16 +87,14 @@ export const PageFreezes = createContext<ShownFreeze[]>([])
 
 interface FreezeProps {
   freezes: ShownFreeze[]
-  /** Also shows a long list completely. */
-  isWhole?: boolean
   /** Says what the freezes cause. */
   children?: string
 }
 
 /** Shows who has frozen which tenants, when and why. Shows nothing without freezes. */
-export function FreezeNotice ({ freezes, isWhole = false, children }: FreezeProps) {
+export function FreezeNotice ({ freezes, children }: FreezeProps) {
   if (freezes.length === 0) return null
-  const shown = isWhole ? freezes : freezes.slice(0, shownMax)
+  const shown = freezes.slice(0, shownMax)
   return (
     <div class='notice restriction frozen' role='note' aria-label='Freeze'>
       <Icon name='snowflake' />
@@ -142,7 +140,7 @@ function More ({ count }: { count: number }) {
 
 const marks = { frozen: { icon: 'snowflake', text: 'Frozen' }, protected: { icon: 'shield', text: 'Protected' } } as const
 
-/** Marks a tenant that is frozen or protected, also through an ancestor. */
+/** Labels a tenant that is frozen or protected, also through an ancestor. */
 export function RestrictionMarks ({ tenant, collection, hasText = false }: Target & { hasText?: boolean }) {
   const { protection, freezes } = statusOf(useProtections().list, tenant, collection)
   const mark = (kind: keyof typeof marks) => {

@@ -5,6 +5,7 @@ import { useLoaded } from '../api/load.ts'
 import { isDirect, isSubmitted, submitInCollection, writeHeaders, type DryRun } from '../api/submission.ts'
 import { Failure } from './notice.tsx'
 import { readReach } from './reach.tsx'
+import { readRings } from './stages-field.tsx'
 import { openSubmitted, Submit, useSubmit } from './submit.tsx'
 
 interface Props extends Place {
@@ -26,11 +27,13 @@ export function Sharing ({ tenant, collection, isShared, onDone, onCancel }: Pro
     else await callInCollection({ tenant, collection }, 'sharing', { method: 'PUT', headers })
     onDone()
   })
+  const { value: rings = [] } = useLoaded((signal) => readRings(tenant, signal), [])
+  const kept = rings.length > 0 ? 'Their own values stay, and rings keep all values.' : 'Their own values stay.'
   return (
     <form class='panel plan' aria-label='Sharing' onSubmit={onSubmit}>
       <p>
         <b>{isShared ? `The tenants below ${tenant} lose the values that they inherit from here.` : `Each reader of a tenant below ${tenant} can then read this collection.`}</b>{' '}
-        {isShared ? 'Their own values stay, and rings keep all values.' : 'These tenants inherit its keys, and can override them.'}
+        {isShared ? kept : 'These tenants inherit its keys, and can override them.'}
       </p>
       {isShared && <LostKeys tenant={tenant} collection={collection} />}
       <Failure error={error} />

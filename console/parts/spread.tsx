@@ -52,8 +52,8 @@ export function DeliveryView ({ text, delivery, error, emptyText, children }: De
       {list !== undefined && <Gaps list={list} />}
       {total > 0 && (
         <>
-          <progress aria-label='Consumers that have applied the write' max={Math.max(1, verdict!.expected)} value={verdict!.running} />
-          <ul aria-label='Consumers of the write'>
+          <progress aria-label='Instances that have applied the write' max={Math.max(1, verdict!.expected)} value={verdict!.running} />
+          <ul aria-label='Instances of the write'>
             {list!.consumers.map((consumer, at) => (
               <li key={at}><Name consumer={consumer} /><span class='muted'>{consumer.tenant}</span><Status consumer={consumer} /></li>
             ))}

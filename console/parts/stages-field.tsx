@@ -30,7 +30,7 @@ export function StagesField ({ tenant, isProtected, onChange }: Props) {
 }
 
 /** Returns the last segments of the names of the rings of a tenant. */
-async function readRings (tenant: string, signal: AbortSignal): Promise<string[]> {
+export async function readRings (tenant: string, signal: AbortSignal): Promise<string[]> {
   const { tenants } = await withLargePage((limit) => get<TenantPage>(url`tenants?parent=${tenant}&limit=${limit}`, signal))
   return tenants.filter(({ ring }) => ring === true).map(({ name }) => name.slice(tenant.length + 1)).filter((name) => !name.includes('/'))
 }

@@ -5,11 +5,14 @@ import { canWrite, useCaller } from '../api/caller.ts'
 import { useLoaded } from '../api/load.ts'
 import type { Send, Submission } from '../api/submission.ts'
 import { fromMarkers, toMarkers } from './text/invisible.ts'
-import { layoutOf, layoutText, textOf, withLayout, withoutLayout, type Layout } from './text/text-value.ts'
+import {
+  excerptOf, layoutOf, layoutText, simpleTypeOf, textOf, withLayout, withoutLayout, type Layout,
+} from './text/text-value.ts'
 import { CheckedText, useViolations, type Check } from './checked-text.tsx'
 import { DiffView } from './diff-view.tsx'
 import { useLeaveWarning } from './leave-warning.ts'
 import { Failure } from './notice.tsx'
+import { OldAndNew } from './old-and-new.tsx'
 import type { Target } from './restrictions.tsx'
 import { SealChoice, type Sealing } from './sealing.tsx'
 import { Submit, useSubmit } from './submit.tsx'
@@ -88,6 +91,7 @@ export function ValueEditor ({ label, json, ofKey, onSave, onCancel, children }:
         {layout !== null && `${layoutText(layout)}. `}
         {fromMarkers(content) !== content && 'Each <U+…> is saved as the one character with this code.'}
       </p>
+      {!isPreviewed && !isSealing && <ShortChange before={json} after={typed ?? json} />}
       {ofKey !== undefined && <SealChoice sealing={ofKey.sealing} json={typed} />}
       {isPreviewed && isSealing && <SealedDiff sealing={ofKey.sealing} json={jsonOf(draft)} />}
       {isPreviewed && !isSealing && <DiffView before={json} after={jsonOf(draft)} />}
@@ -108,6 +112,12 @@ export function ValueEditor ({ label, json, ofKey, onSave, onCancel, children }:
       )}
     </form>
   )
+}
+
+/** The old and the new value while the user types. Longer values wait for the preview. */
+function ShortChange ({ before, after }: { before: string | undefined, after: string | undefined }) {
+  if (before === undefined || after === undefined || simpleTypeOf(before) === null) return null
+  return <OldAndNew label='Value' before={excerptOf(before)} after={excerptOf(after)} />
 }
 
 /** The differences as all readers will see them. Saving reports why a value cannot be sealed. */

@@ -5,6 +5,7 @@ import { startNodeProcess } from '../support/node-process.ts'
 import { without } from '../support/requirements.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { pass, refuse, startHook } from '../webhooks/hook.ts'
+import { chooseAction } from './actions.ts'
 import { checkout, fill, send, valuesOf } from './data.ts'
 import { addConsole, changedLines, openPage } from './page.ts'
 
@@ -84,8 +85,9 @@ test('undoes one write from its page, and shows the warnings of an undo and a re
   const { id: lease } = await (await fetch(`${url}/leases`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"ttlSeconds":600}' })).json() as { id: string }
   await send(url, 'POST', 'changes', { ...place, key: 'lock', data: 1, lease })
   const page = await openPage(t, url, 'changes/4')
-  await page.getByRole('button', { name: 'Revert the collection' }).click()
+  await chooseAction(page, 'Revert the collection to before this write')
   await page.getByText('The key lock of acme/settings stays as it is, because it has a lease.').waitFor()
+  await page.getByRole('button', { name: 'Cancel' }).click()
   await page.getByRole('button', { name: 'Undo this write' }).click()
   await page.getByText('A restored value violates a schema: acme/settings checkout').waitFor()
   await page.getByRole('button', { name: 'Undo the write' }).click()
@@ -105,7 +107,7 @@ test('reverts a whole write from a change inside it, and announces the deletions
 
   await page.goto(`${url}/#/changes/6`)
   await page.getByText('atomic, ends at revision 7').waitFor()
-  await page.getByRole('button', { name: 'Revert the collection' }).click()
+  await chooseAction(page, 'Revert the collection to before this write')
   await page.getByText('This deletes 2 keys.').waitFor()
   t.strictSame(await valuesOf(url), { a: 5, b: 7, checkout: 6 })
   await page.getByRole('button', { name: 'Revert to revision 3' }).click()
@@ -135,7 +137,7 @@ test('takes a message after a validation hook has rejected a preview', { skip },
     await page.keyboard.press('Enter')
   }
 
-  await click('Revert the collection')
+  await chooseAction(page, 'Revert the collection to before this write')
   await enterTicket()
   await click('Revert to revision 3')
   await page.getByRole('table', { name: 'Keys' }).waitFor()
@@ -157,7 +159,7 @@ test('takes a message after a validation hook has rejected a preview', { skip },
   t.strictSame(await valuesOf(url), { checkout: 7 }, 'promotion')
 
   await page.goto(`${url}/#/data/acme/settings`)
-  await click('Import')
+  await chooseAction(page, 'Import')
   await page.getByLabel('File with').setInputFiles({ name: 'a.json', mimeType: 'application/json', buffer: Buffer.from('{"checkout":11}') })
   await enterTicket()
   await page.getByText('Imported 1 key.').waitFor()

@@ -1,6 +1,7 @@
 import { before, test } from 'tap'
 import { startNodeProcess } from '../support/node-process.ts'
 import { without } from '../support/requirements.ts'
+import { chooseAction } from './actions.ts'
 import { send } from './data.ts'
 import { addConsole, openPage } from './page.ts'
 
@@ -15,7 +16,7 @@ test('does not guess which of two equal local times a field means', { skip: with
   await page.waitForURL(/until=/)
   t.match(decodeURIComponent(page.url()), 'from=2026-10-25T00:30:00.000Z&until=2026-10-25T01:30:00.000Z')
   await page.goto(`${url}/#/data/acme`)
-  await page.getByRole('button', { name: 'Revert' }).click()
+  await chooseAction(page, 'Revert')
   await page.getByLabel('Time to revert to').fill('2026-10-25T02:30')
   await page.getByRole('button', { name: 'Preview' }).click()
   await page.getByText('has skipped or repeated this time').waitFor()

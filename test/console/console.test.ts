@@ -14,6 +14,7 @@ import { matches } from '../support/matches.ts'
 import { startNodeProcess } from '../support/node-process.ts'
 import { without } from '../support/requirements.ts'
 import { tempDir } from '../support/temp-dir.ts'
+import { chooseAction } from './actions.ts'
 import { checkout, fill, send } from './data.ts'
 import { addConsole, openFromMore, openPage, violationsOf } from './page.ts'
 
@@ -102,7 +103,7 @@ test('offers the first step while there is no tenant', { skip }, async (t) => {
   t.strictSame(await violationsOf(page), [])
   await field.fill('acme/production/checkout')
   await field.press('Enter')
-  await page.getByRole('button', { name: 'Import' }).waitFor()
+  await page.getByRole('button', { name: 'Import a file' }).waitFor()
   await page.getByRole('link', { name: 'Services', exact: true }).click()
   await page.getByRole('link', { name: 'acme/*/checkout' }).waitFor()
 })
@@ -190,12 +191,12 @@ test('finds a value, exports a collection, and imports the edited file', { skip 
   await page.getByRole('link', { name: 'acme › settings › search' }).click()
   await page.getByLabel('Path').getByText('settings').click()
   const download = page.waitForEvent('download')
-  await page.getByRole('button', { name: 'Export' }).click()
+  await chooseAction(page, 'Export')
   await page.getByRole('button', { name: 'Download' }).click()
   const file = await readFile(await (await download).path(), 'utf8')
   t.equal(file, '{\n  "checkout": {\n    "retries": 3\n  },\n  "search": {\n    "synonyms": true\n  }\n}\n')
 
-  await page.getByRole('button', { name: 'Import' }).click()
+  await chooseAction(page, 'Import')
   const edited = Buffer.from(file.replace('3', '1e400').replace('{', '{"a/b":[{"c":1},{}],'))
   await page.getByLabel('File with').setInputFiles({ name: 'settings.json', mimeType: 'application/json', buffer: edited })
   await page.getByText('2 changes').waitFor()
@@ -347,7 +348,7 @@ test('shows the changes of a restored backup, and why the feed cannot connect', 
   await page.getByText('This node has reached its limit of 1 reader').waitFor()
   await stream.body!.cancel()
   await page.getByText('Live', { exact: true }).waitFor()
-  await page.getByText('{"retries":3}').waitFor()
+  await page.getByText('retries: 3').waitFor()
   t.strictSame(await page.locator('.change-revision').allTextContents(), ['3', '2', '1'])
 
   const { revision, timestamp } = await (await send(url, 'PUT', checkout, { data: 4 })).json() as Record<string, unknown>

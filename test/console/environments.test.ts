@@ -4,6 +4,7 @@ import { files } from '../auth/files.ts'
 import { matches } from '../support/matches.ts'
 import { startNodeProcess } from '../support/node-process.ts'
 import { without } from '../support/requirements.ts'
+import { actionOf, chooseAction, openActions } from './actions.ts'
 import { send } from './data.ts'
 import { addConsole, changedLines, checkAccessibility, openFromMore, openPage } from './page.ts'
 
@@ -67,9 +68,9 @@ test('environments', { skip: without('chromium') }, async (t) => {
   const dialog = page.getByRole('dialog')
 
   await t.test('shares a collection, and shows the source of inherited keys', async (t) => {
-    await click('Share')
+    await chooseAction(page, 'Share')
     await click('Start sharing')
-    await page.getByRole('button', { name: 'Unshare' }).waitFor()
+    await actionOf(page, 'Unshare').waitFor({ state: 'attached' })
     await page.getByRole('link', { name: 'dev', exact: true }).click()
     await page.getByRole('row', { name: 'config from acme' }).getByRole('link').click()
     await page.getByRole('row', { name: /^currency .*"EUR" from acme/ }).getByRole('link').click()
@@ -115,6 +116,7 @@ test('environments', { skip: without('chromium') }, async (t) => {
     await dialog.locator('textarea:focus').waitFor()
     await page.keyboard.press('Control+A')
     await page.keyboard.type('USD')
+    await dialog.getByText('Value "EUR" → "USD"').waitFor()
     page.once('dialog', (question) => { void question.dismiss() })
     await page.keyboard.press('Escape')
     await page.keyboard.press('Control+Enter')
@@ -125,7 +127,10 @@ test('environments', { skip: without('chromium') }, async (t) => {
 
     // The focus has returned to the cell.
     await page.keyboard.press('Enter')
-    await click('Reset to default')
+    await openActions(dialog)
+    await checkAccessibility(t, page, 'menu')
+    // Escape closes only the menu, whose third item resets the value.
+    for (const key of ['Tab', 'Escape', 'Enter', 'Tab', 'Tab', 'Tab', 'Enter']) await page.keyboard.press(key)
     t.strictSame(await changedLines(dialog.getByRole('form', { name: 'Reset to default' })), ['-"USD"', '+"EUR"'])
     await page.keyboard.press('Enter')
     await cellOf(page, 'currency', 1).getByText('from acme').waitFor()
@@ -154,7 +159,7 @@ test('environments', { skip: without('chromium') }, async (t) => {
     await cellOf(page, 'http', 3).getByText('300').waitFor()
   })
 
-  await t.test('promotes chosen keys as previewed, and shows how they reach the consumers', async (t) => {
+  await t.test('promotes chosen keys as previewed, and shows how they reach the instances', async (t) => {
     const report = (name: string, fields: object) => request('POST', `tenants/${encodeURIComponent(production)}/consumers`, {
       name, inherit: true, intervalSeconds: 3600, ...fields,
     })
@@ -212,10 +217,10 @@ test('environments', { skip: without('chromium') }, async (t) => {
     await page.getByRole('link', { name: `${production} › config › nginx` }).click()
     await page.locator('.history').getByText(`promoted from ${staging}`).waitFor()
     await open(`changes/${(await effective('acme', 'currency')).revision}`)
-    await click('Revert the collection to before this write')
+    await chooseAction(page, 'Revert the collection to before this write')
     await page.getByText('collection-update acme › config Start sharing').waitFor()
     await click(/^Revert to revision/)
-    await page.getByRole('button', { name: 'Unshare' }).waitFor()
+    await actionOf(page, 'Unshare').waitFor({ state: 'attached' })
     matches(t, await effective(production, 'currency'), { from: 'acme', data: 'EUR' })
   })
 
@@ -226,7 +231,7 @@ test('environments', { skip: without('chromium') }, async (t) => {
     await inherited.getByRole('link', { name: 'Stop sharing' }).waitFor()
     await checkAccessibility(t, page, 'inherited changes')
     await open('data/acme/config')
-    await click('Unshare')
+    await chooseAction(page, 'Unshare')
     await page.getByText(`${dev}, ${production}, ${staging} lose 1 inherited key: currency`).waitFor()
   })
 
@@ -238,7 +243,7 @@ test('environments', { skip: without('chromium') }, async (t) => {
 
   await t.test('promotes from the tenant on whose page the comparison was opened', async (t) => {
     await open(`data/${encodeURIComponent(dev)}`)
-    await page.getByRole('main').getByRole('link', { name: 'Compare' }).click()
+    await chooseAction(page, 'Compare')
     await click('Promote all keys')
     t.equal(await dialog.getByRole('combobox', { name: /^From/ }).inputValue(), dev)
     t.equal(await dialog.getByRole('combobox', { name: /^To/ }).inputValue(), '')
@@ -247,7 +252,7 @@ test('environments', { skip: without('chromium') }, async (t) => {
 
   await t.test('sets a schema only by force if existing values violate it', async (t) => {
     await open(`data/${encodeURIComponent(staging)}/config`)
-    await click('Schemas')
+    await chooseAction(page, 'Schemas')
     await page.getByRole('region', { name: 'Schemas' }).getByText('from acme').waitFor()
     await click('New schema')
     await page.getByLabel('Key or pattern').fill('u*')
@@ -274,7 +279,7 @@ test('environments', { skip: without('chromium') }, async (t) => {
     t.equal(await dialog.getByRole('button', { name: 'Override' }).count(), 0)
     await page.keyboard.press('Escape')
     await cellOf(page, 'nginx', 0).click()
-    await click('Reset to default')
+    await chooseAction(dialog, 'Reset to default')
     await click('Reset')
     await cellOf(page, 'nginx', 0).getByText('from acme').waitFor()
   })

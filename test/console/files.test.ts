@@ -4,6 +4,7 @@ import { before, test } from 'tap'
 import { matches } from '../support/matches.ts'
 import { startNodeProcess } from '../support/node-process.ts'
 import { without } from '../support/requirements.ts'
+import { chooseAction } from './actions.ts'
 import { checkout, fill, send, valuesOf } from './data.ts'
 import { addConsole, openPage, violationsOf } from './page.ts'
 
@@ -24,7 +25,7 @@ test('imports all keys or none, and predicts a refusal', { skip }, async (t) => 
   await fill(url)
   const limitKeys = (keysMax: number): Promise<Response> => send(url, 'PUT', 'cluster/settings', { tenants: [{ tenant: 'acme', keysMax }] })
   const page = await openPage(t, url, 'data/acme/settings')
-  await page.getByRole('button', { name: 'Import' }).click()
+  await chooseAction(page, 'Import')
   const confirm = page.getByRole('form', { name: 'Import' }).getByRole('button', { name: 'Import' })
   await choose(page, 'large.json', objectOf(10_001))
   await page.getByText('This import has 10,001 changes, and one atomic write can have 10,000.').waitFor()
@@ -61,7 +62,7 @@ test('imports and exports the formats of the command line, with its errors and w
   await fill(url)
   await fetch(`${url}/${checkout}`, { method: 'DELETE' })
   const page = await openPage(t, url, 'data/acme/settings')
-  await page.getByRole('button', { name: 'Import' }).click()
+  await chooseAction(page, 'Import')
   const scriptBytes = await page.evaluate(() => (performance.getEntriesByType('resource') as PerformanceResourceTiming[])
     .reduce((sum, { name, decodedBodySize }) => sum + (name.endsWith('.js') ? decodedBodySize : 0), 0))
   t.ok(scriptBytes < 100_000, `without a file, the page has loaded ${scriptBytes} bytes of scripts`)
@@ -96,12 +97,12 @@ test('imports and exports the formats of the command line, with its errors and w
     await page.getByText(`Preview of ${name}`).waitFor()
     await page.getByRole('form', { name: 'Import' }).getByRole('button', { name: 'Import' }).click()
     await page.getByText('Imported 1 key.').waitFor()
-    await page.getByRole('button', { name: 'Import' }).click()
+    await chooseAction(page, 'Import')
     await page.getByLabel('Documents').fill('all')
     await page.getByLabel('dotted key').check()
   }
 
-  await page.getByRole('button', { name: 'Export' }).click()
+  await chooseAction(page, 'Export')
   const exported = async (format: string): Promise<string> => {
     await page.getByLabel('Format').selectOption(format)
     const download = page.waitForEvent('download')
@@ -111,7 +112,7 @@ test('imports and exports the formats of the command line, with its errors and w
   }
   await page.getByLabel('nested objects').check()
   t.equal(await exported('yaml'), 'db:\n  id: 12345678901234567890\n  port: 5432\njson: grün\nproperties: grün\n')
-  await page.getByRole('button', { name: 'Export' }).click()
+  await chooseAction(page, 'Export')
   await page.getByLabel('Format').selectOption('env')
   await page.getByRole('button', { name: 'Download' }).click()
   t.match(await page.getByRole('alert').textContent(), /^the value of db\.id is not a string/, 'a format that cannot hold the data gives no file')

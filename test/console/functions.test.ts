@@ -52,6 +52,11 @@ test('shortens a difference, and hides a value that gets sealed', async (t) => {
     lines: [...'abc'].map((field) => ({ field, before: '1', after: '2' })), note: '2 more',
   })
   t.strictSame(briefDifference({ before: '1' }).lines, [{ field: '', before: '1', after: undefined }])
+  t.strictSame(briefDifference({ data: large(1) }), {
+    lines: [...'abc'].map((field) => ({ field, before: undefined, after: '1' })), note: '2 more',
+  })
+  const flag = JSON.stringify({ state: 'ENABLED', variants: { on: true, off: false }, defaultVariant: 'off' })
+  t.equal(briefDifference({ data: flag }).lines[0]!.after, 'flag, returns false')
   const publicKey = generateKeyPairSync('ec', { namedCurve: 'P-256' }).publicKey.export({ format: 'jwk' }) as PublicKey
   const data = await seal('"hunter2"', { collection: 'env', key: 'PASSWORD' }, [{ name: 'web', publicKey }])
   t.strictSame(briefDifference({ before: '"hunter2"', data }).lines, [{ field: '', before: `"${hiddenText}"`, after: 'sealed for web' }])

@@ -2,6 +2,7 @@ import { before, test } from 'tap'
 import { bearer } from '../auth/files.ts'
 import { matches } from '../support/matches.ts'
 import { without } from '../support/requirements.ts'
+import { chooseAction } from './actions.ts'
 import { addConsole, openPage } from './page.ts'
 import { dev, openServices, production, tenantPath } from './services.ts'
 
@@ -63,7 +64,7 @@ test('proposing', { skip: without('chromium') }, async (t) => {
 
   await t.test('proposes an import, and undoes it after the approval without a second person', async (t) => {
     await open(production, 'env')
-    await click('Import')
+    await chooseAction(page, 'Import')
     await chooseFile('WORKERS=many')
     await request('POST', `proposals/${(await propose()).id}/approve`, {})
     const imported = await read(production, 'WORKERS')
@@ -91,13 +92,15 @@ test('proposing', { skip: without('chromium') }, async (t) => {
   await t.test('proposes or creates a ring, and starts a rollout', async (t) => {
     const nameRing = async (tenant: string): Promise<void> => {
       await open(tenant)
-      await click('New ring')
-      await page.getByLabel('New ring: name').fill('early')
+      await chooseAction(page, 'New ring')
+      await page.getByRole('dialog').getByLabel('Name').fill('early')
     }
     await nameRing(production)
     await request('POST', `proposals/${(await propose()).id}/approve`, {})
     matches(t, await request('GET', tenantPath(`${production}/early`)), { ring: true })
     await nameRing(dev)
+    await page.getByText('Recipients of sealed values').waitFor()
+    t.equal(await page.locator('[aria-label=Rings]').count(), 0, 'a tenant without rings has no such section')
     await click('Create')
     await page.getByRole('region', { name: 'Rings' }).getByRole('link', { name: 'early' }).waitFor()
     await open(dev, 'env', 'WORKERS')

@@ -5,6 +5,7 @@ import { bearer, files, tokenOf } from '../auth/files.ts'
 import { matches } from '../support/matches.ts'
 import { startNodeProcess } from '../support/node-process.ts'
 import { without } from '../support/requirements.ts'
+import { actionOf, chooseAction } from './actions.ts'
 import { send } from './data.ts'
 import { addConsole, checkAccessibility, openPage } from './page.ts'
 import { tenantPath } from './services.ts'
@@ -65,6 +66,8 @@ test('protection and freeze', { skip: without('chromium') }, async (t) => {
       button,
       form,
       click: (name: string | RegExp) => button(name).last().click(),
+      choose: (name: string) => chooseAction(page, name),
+      action: (name: string) => actionOf(page, name),
       field: page.getByRole('textbox', { name: 'Value' }),
       plan: page.getByRole('group', { name: 'Plan of the rollout' }),
       freeze: page.getByRole('note', { name: 'Freeze' }),
@@ -99,10 +102,10 @@ test('protection and freeze', { skip: without('chromium') }, async (t) => {
 
   await t.test('lets an administrator protect a tenant, and marks it for others without a reload', async (t) => {
     await cy.open(checkout)
-    await cy.button('Freeze').waitFor()
-    t.equal(await cy.button('Protect').count(), 0)
+    await cy.action('Freeze').waitFor({ state: 'attached' })
+    t.equal(await cy.action('Protect').count(), 0)
     await ann.open(production)
-    await ann.click('Protect')
+    await ann.choose('Protect')
     await ann.page.getByRole('textbox', { name: /^Stages/ }).fill('5%:10m,25%:30m')
     await ann.page.getByLabel('Exempt collections').fill('switches')
     await ann.click('Protect')
@@ -152,7 +155,7 @@ test('protection and freeze', { skip: without('chromium') }, async (t) => {
       return await ann.started()
     }
     await ann.open(checkout, 'env')
-    await ann.click('Import')
+    await ann.choose('Import')
     await ann.page.getByLabel('File with').setInputFiles({ name: 'a.env', mimeType: 'text/plain', buffer: Buffer.from('MODE=fast') })
     matches(t, await start(), { stages, changes: [{ key: 'MODE' }] })
     await ann.open(checkout, 'env', 'WORKERS')
@@ -165,7 +168,7 @@ test('protection and freeze', { skip: without('chromium') }, async (t) => {
     await ann.page.getByRole('combobox', { name: /^To/ }).selectOption(checkout)
     matches(t, await start(), { stages, changes: [{ data: 2 }] })
     await ann.open('acme', 'config')
-    await ann.click('Unshare')
+    await ann.choose('Unshare')
     matches(t, await start(), { stages, changes: [{ type: 'collection-update' }] })
   })
 
@@ -224,11 +227,11 @@ test('protection and freeze', { skip: without('chromium') }, async (t) => {
     await ann.page.getByRole('listitem').filter({ has: ann.page.getByRole('heading', { name: '50%', exact: true }) }).getByText(`of ${mail}`).waitFor()
     await dee.open(checkout)
     await dee.page.getByRole('note', { name: 'Protection' }).waitFor()
-    t.equal(await dee.button('Freeze').count(), 0)
+    t.equal(await dee.action('Freeze').count(), 0)
     await dee.page.goto(`${url}/#/`)
 
     await cy.open(checkout)
-    await cy.click('Freeze')
+    await cy.choose('Freeze')
     await cy.page.getByLabel('Reason').fill(hostile)
     await cy.click('Freeze')
     const frozenRow = dee.page.getByRole('row').filter({ hasText: 'Frozen' })
@@ -285,7 +288,7 @@ test('protection and freeze', { skip: without('chromium') }, async (t) => {
   })
 
   await t.test('previews an import and a revert during a freeze, and makes them as emergencies', async (t) => {
-    await cy.click('Import')
+    await cy.choose('Import')
     await cy.page.getByLabel('File with').setInputFiles({ name: 'a.env', mimeType: 'text/plain', buffer: Buffer.from('MODE=safe') })
     await cy.chooseEmergency(hostile)
     await cy.click('Import as an emergency')
@@ -303,29 +306,29 @@ test('protection and freeze', { skip: without('chromium') }, async (t) => {
   await t.test('says that a freeze above remains, and ends freezes and protections', async (t) => {
     await request('PUT', `${tenantPath(production)}/freeze`, { reason: 'Incident 213' })
     await cy.open(checkout)
-    await cy.click('Unfreeze')
+    await cy.choose('Unfreeze')
     await cy.click('Unfreeze')
     await cy.page.getByText(`${checkout} stays frozen because of ${production}.`).waitFor()
     await ann.open(production)
     for (const name of ['Unfreeze', 'Unprotect']) {
+      await ann.choose(name)
       await ann.click(name)
-      await ann.click(name)
-      await ann.button(name).first().waitFor({ state: 'detached' })
+      await ann.action(name).waitFor({ state: 'detached' })
     }
     await cy.freeze.waitFor({ state: 'detached' })
     matches(t, await request('GET', 'protections'), { protections: [{ tenant: mail }], freezes: [] })
   })
 
   await t.test('shows no error for a node without protections, but warns of another failure', async (t) => {
-    const { page, open, button } = await signIn('cy')
+    const { page, open, action } = await signIn('cy')
     let status = 404
     await page.route('**/protections', (route) => route.fulfill({ status, json: { detail: 'No answer.' } }))
     await Promise.all([page.reload(), page.waitForEvent('requestfinished', (each) => each.url().endsWith('/protections'))])
     await page.getByRole('table', { name: 'Services' }).waitFor()
     t.equal(await page.getByText('No answer.').count(), 0)
     await open(checkout)
-    await button('New ring').waitFor()
-    t.strictSame([await button('Freeze').count(), await page.getByRole('alert').count()], [0, 0])
+    await page.getByRole('region', { name: 'Instances' }).waitFor()
+    t.strictSame([await action('Freeze').count(), await page.getByRole('alert').count()], [0, 0])
     status = 503
     await page.goto(`${url}/#/`)
     await page.getByText('The list of freezes can be outdated. No answer.').waitFor()

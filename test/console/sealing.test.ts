@@ -6,6 +6,7 @@ import { unseal } from '../../model/sealed/cipher.ts'
 import { bearer } from '../auth/files.ts'
 import { newRecipient } from '../sealed/keys.ts'
 import { without } from '../support/requirements.ts'
+import { chooseAction } from './actions.ts'
 import { addConsole, changedLines, openPage, violationsOf } from './page.ts'
 import { dev, openServices, production, tenantPath } from './services.ts'
 
@@ -99,7 +100,7 @@ test('sealing', { skip: without('chromium') }, async (t) => {
 
   await t.test('seals the chosen, suspect, required and already sealed keys of an import', async (t) => {
     const keys = ['PEPPER', 'DB_PASSWORD', 'CARD_PIN', 'SALT']
-    await click('Import')
+    await chooseAction(page, 'Import')
     await chooseFile(`HOST=db\n${keys.map((key) => `${key}=${secret}-${key}`).join('\n')}`)
     await page.getByText('These keys look like secrets: DB_PASSWORD.').waitFor()
     await page.getByLabel('Keys to seal').fill('PEPER')

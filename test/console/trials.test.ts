@@ -6,6 +6,7 @@ import { Gate } from '../rollouts/gate.ts'
 import { matches } from '../support/matches.ts'
 import { without } from '../support/requirements.ts'
 import { waitFor } from '../support/wait-for.ts'
+import { chooseAction } from './actions.ts'
 import { addConsole, checkAccessibility, openPage } from './page.ts'
 import { dev, openServices, production, tenantPath } from './services.ts'
 
@@ -51,10 +52,10 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
     await click('Preview')
     await planRollout('updates 4 instances')
     await open(dev, 'env')
-    await click('Import')
+    await chooseAction(page, 'Import')
     await chooseFile('WORKERS=5')
     await planRollout('updates 4 instances')
-    await click('Share')
+    await chooseAction(page, 'Share')
     await planRollout('No running program can try the change')
     t.equal((await request('GET', 'cluster')).revision, revision)
   })
@@ -88,7 +89,7 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
 
     const [{ id }] = (await request('GET', 'rollouts')).rollouts
     await open(dev)
-    await page.getByRole('link', { name: `trial #${id}` }).click()
+    await page.getByRole('link', { name: `canary of #${id}` }).click()
     await request('POST', `rollouts/${id}/abort`, {})
     await page.getByText('The change is taken back').waitFor()
     t.equal(await instances.count(), 0)

@@ -48,6 +48,7 @@ test('edits a text, and keeps all bytes that the user has not changed', { skip }
   t.strictSame(await valuesOf(url), { checkout: { retries: 3 }, ...edited })
 
   await page.goto(`${url}/#/changes/6`)
+  await page.getByText('Whole value').click()
   await page.getByText('Text with CRLF line ends and a byte order mark').waitFor()
   t.equal(await page.getByLabel('Value').textContent(), 'server {\n\tlisten 80;\n#\n}')
   t.strictSame(await changedLines(page), ['+#'], 'the page of a change compares lines')
@@ -80,7 +81,7 @@ test('shows invisible characters and differences as markers', { skip }, async (t
   await send(url, 'PUT', `${keys}/${key}`, { data: { 'b\u2066': 'c\u009b\u202e' }, message: 'd\u202e', tags: ['e\u202e'] })
   for (const data of ['a\nb\n', 'a\r\nb', '3', 3]) await send(url, 'PUT', checkout, { data })
   const page = await openPage(t, url)
-  const markers = { 'data/acme/settings': 4, changes: 5, 'changes/4': 9, 'search?text=gpj': 4, [`data/acme/${key}`]: 2, [`data/acme/settings/${key}`]: 5 }
+  const markers = { 'data/acme/settings': 4, changes: 5, 'changes/4': 6, 'search?text=gpj': 4, [`data/acme/${key}`]: 2, [`data/acme/settings/${key}`]: 5 }
   for (const [path, count] of Object.entries(markers)) {
     await page.goto(`${url}/#/${path}`)
     await page.waitForFunction((wanted) => document.querySelectorAll('mark').length === wanted, count)

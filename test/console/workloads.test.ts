@@ -88,14 +88,14 @@ test('workloads and their extra instances', { skip: without('chromium') }, async
 
     await update(spare, { readiness: ready })
     await spare.catchUp()
-    await row.getByRole('link', { name: `trial #${id}` }).waitFor()
+    await row.getByRole('link', { name: `canary of #${id}` }).waitFor()
     await checkAccessibility(t, page, 'trial')
-    t.equal(await row.textContent(), `web web-trial-x7k2pextra instance currenttrial #${id}`)
+    t.equal(await row.textContent(), `web web-trial-x7k2pextra instance currentcanary of #${id}`)
 
     const rejected = { revision: spare.revision, reason: 'OOMKilled', trial: spare.trial!.id }
     await update(spare, { trial: undefined, revision: spare.revision - 1, rejected })
     await row.getByText('OOMKilled').waitFor()
-    t.match(await row.textContent(), `rejectedtrial #${id}`)
+    t.match(await row.textContent(), `rejectedcanary of #${id}`)
     t.match(await lineInTerminal(spare), new RegExp(`rejected \\(extra instance\\) .* ${id} +\\d+: OOMKilled`))
   })
 })

@@ -14,7 +14,7 @@ const firstCount = 3
 const moreCount = 50
 
 /** Returns the link to the page of a change. Without a role on its ancestor, the page shows the inherited part. */
-export function changeLink (caller: Caller, { revision, tenant, from }: Change): string {
+function changeLink (caller: Caller, { revision, tenant, from }: Change): string {
   return link(['changes', String(revision)], from === undefined || canRead(caller, from) ? {} : { tenant: tenant! })
 }
 

@@ -1,8 +1,9 @@
 import { useState } from 'preact/hooks'
 import { InPlaceForm, type InPlaceEdit } from '../../parts/in-place-form.tsx'
 import { useLeaveWarning } from '../../parts/leave-warning.ts'
+import { OldAndNew } from '../../parts/old-and-new.tsx'
 import { fromMarkers, toMarkers } from '../../parts/text/invisible.ts'
-import { simpleTypeOf, textOf } from '../../parts/text/text-value.ts'
+import { excerptOf, simpleTypeOf, textOf } from '../../parts/text/text-value.ts'
 
 const jsonNumber = /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i
 
@@ -15,6 +16,7 @@ export function InPlaceEditor (edit: InPlaceEdit) {
   const json = type === 'text' ? JSON.stringify(fromMarkers(content)) : content.trim()
   useLeaveWarning(content !== start)
   const fault = type === 'number' && !jsonNumber.test(json) ? 'Enter a number. To change the type of the value, open the key.' : null
+  const before = edit.replaced === null ? 'not set' : excerptOf(edit.replaced.data)
   return (
     <InPlaceForm {...edit} json={json} fault={fault} isPrivate={type !== 'boolean'} offersSealing={type === 'text'} hasFocus={type === 'boolean'}>
       {type === 'boolean' && <p>Set <code>{edit.name}</code> to <b>{json}</b> in {edit.tenant}.</p>}
@@ -24,6 +26,7 @@ export function InPlaceEditor (edit: InPlaceEdit) {
           onInput={({ currentTarget }) => setContent(currentTarget.value)}
         />
       )}
+      <OldAndNew label='Value' before={before} after={fault === null ? excerptOf(json) : before} />
     </InPlaceForm>
   )
 }

@@ -1,3 +1,4 @@
+import { Fragment } from 'preact'
 import { useMemo } from 'preact/hooks'
 import { readEnvelope } from '../../../model/sealed/format.ts'
 import { canPropose, useCaller } from '../../api/caller.ts'
@@ -45,7 +46,7 @@ function Value ({ value: { key, data }, onEdit }: { value: StoredKey, onEdit: Pr
   if (flag !== null) return <FlagControls name={key} flag={flag} onEdit={onEdit} />
   if (readEnvelope(data) !== null) return <span class='sealed'><Icon name='key' />{text}</span>
   const type = simpleTypeOf(data)
-  const excerpt = <code class='excerpt'>{text}</code>
+  const excerpt = <code class='excerpt'>{text.split(/(?<=,)/).map((part, at) => <Fragment key={at}>{part}<wbr /></Fragment>)}</code>
   if (type === null || onEdit === null) return excerpt
   if (type === 'boolean') {
     return <button role='switch' aria-checked={data === 'true'} aria-label={toMarkers(key)} onClick={() => onEdit()}>{excerpt}</button>

@@ -16,8 +16,14 @@ const Spread = lazy(async () => (await import('../../parts/spread.tsx')).Spread)
 /** Each row asks the node for its author. */
 const pageSize = 50
 
+interface Props extends Place {
+  prefix: string
+  /** An empty collection offers an import, unless this is null. */
+  onImport: (() => void) | null
+}
+
 /** The own and inherited keys with a prefix. The editor of a key, and then its write, appear below its row. */
-export function KeyTable ({ tenant, collection, prefix }: Place & { prefix: string }) {
+export function KeyTable ({ tenant, collection, prefix, onImport }: Props) {
   const place = { tenant, collection }
   const { items, isComplete, error, more } = usePages<StoredKey, string>(async (after, signal) => {
     const query = { inherit: 'true', prefix, limit: String(pageSize), ...after !== null && { after } }
@@ -61,7 +67,12 @@ export function KeyTable ({ tenant, collection, prefix }: Place & { prefix: stri
   return (
     <>
       <Failure error={error ?? refreshError} />
-      {isComplete && items.length === 0 && <p class='panel empty'>{prefix === '' ? 'This collection has no keys.' : 'No key starts with this text.'}</p>}
+      {isComplete && items.length === 0 && (
+        <p class='panel empty'>
+          {prefix === '' ? 'This collection has no keys. ' : 'No key starts with this text.'}
+          {prefix === '' && onImport !== null && <button class='quiet' onClick={onImport}>Import a file</button>}
+        </p>
+      )}
       {items.length > 0 && (
         <div class='panel'>
           <table class='keys' aria-label='Keys'>

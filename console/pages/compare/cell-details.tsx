@@ -27,7 +27,7 @@ export function CellDetails ({ comparison: { collection, columns, rows }, tenant
         actions={(value) => (
           <>
             {value !== null && sourceOf(tenant, value) !== 'inherited' && onPromote !== null && <button onClick={onPromote}>Promote</button>}
-            <a class='button' href={link(['data', tenant, collection, name])}>History</a>
+            <a href={link(['data', tenant, collection, name])}>History</a>
           </>
         )}
       >

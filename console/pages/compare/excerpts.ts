@@ -1,6 +1,7 @@
 /** Shortens the values of a row to the parts in which they differ. */
 import { membersOf } from '../../../model/json/json-text.ts'
 import { isSealed } from '../../../model/sealed/format.ts'
+import { flagOf, resultText, type Flag } from '../../parts/flag/flag.ts'
 import { oneLineOf, textOf } from '../../parts/text/text-value.ts'
 
 export interface Line {
@@ -22,19 +23,27 @@ const depthMax = 4
 
 /**
  * Returns the differing fields of objects, the differing lines of texts, and otherwise the start of the difference.
+ * A single object has its first fields, and a single flag its result.
  *
  * @param values different JSON texts
  */
 export function excerptsOf (values: string[]): Excerpt[] {
-  return (values.length > 1 ? differingFields(values) ?? differingLines(values) : null) ??
+  const flag = values.length === 1 ? flagOf(values[0]!) : null
+  if (flag !== null) return [{ lines: [{ field: '', text: flagText(flag) }], rest: '' }]
+  return differingFields(values) ?? differingLines(values) ??
     fromDifference(values.map(oneLineOf)).map((text) => ({ lines: [{ field: '', text }], rest: '' }))
+}
+
+function flagText (flag: Flag): string {
+  return `flag, returns ${resultText(flag)}${flag.isEnabled && flag.hasRules ? ' unless a rule applies' : ''}`
 }
 
 function differingFields (values: string[]): Excerpt[] | null {
   if (!values.every((json) => json.startsWith('{') && !isSealed(json))) return null
   const objects = values.map((json) => new Map(fieldsOf(json, '', depthMax)))
   const all = [...new Set(objects.flatMap((object) => [...object.keys()]))]
-  const differing = all.filter((field) => objects.some((object) => object.get(field) !== objects[0]!.get(field)))
+  const differs = (field: string): boolean => objects.some((object) => object.get(field) !== objects[0]!.get(field))
+  const differing = values.length === 1 ? all : all.filter(differs)
   if (differing.length === 0) return null
   const shown = differing.slice(0, linesMax).map((field) => (
     { field, texts: fromDifference(objects.map((object) => oneLineOf(object.get(field) ?? ''))) }))

@@ -1,5 +1,6 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { countText, numberText } from '../../../lib/amounts.ts'
+import type { Service } from '../../api/services.ts'
 import type { Written } from '../../api/written.ts'
 import { Dialog } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
@@ -45,13 +46,14 @@ interface KeysProps {
   view: View
   show: (changed: Partial<View>) => void
   onWritten: () => void
-  hasFixedColumns?: boolean
+  /** On the page of a service, the columns are fixed, and have the names of its environments. */
+  environments?: Service['environments']
 }
 
 type Task = { type: 'cell', tenant: string, key: string } | { type: 'promote', source: string | undefined, keys: string[] }
 
 /** The table with its filters and dialogs. */
-export function Keys ({ comparison, view, show, onWritten, hasFixedColumns = false }: KeysProps) {
+export function Keys ({ comparison, view, show, onWritten, environments }: KeysProps) {
   const { collection, collections, columns, rows, isComplete } = comparison
   const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set())
   const [task, setTask] = useState<Task>()
@@ -67,6 +69,8 @@ export function Keys ({ comparison, view, show, onWritten, hasFixedColumns = fal
     if (document.activeElement !== search.current) search.current!.value = view.search
   }, [view.search])
   const tenants = columns.map(({ tenant }) => tenant)
+  const hasFixedColumns = environments !== undefined
+  const titleOf = (tenant: string): string => environments?.find((each) => each.tenant === tenant)?.name ?? tenant
   // A caller without the write role gets a preview.
   const canPromote = tenants.length > 1
   const start = tenants.includes(view.start) ? view.start : undefined
@@ -83,7 +87,7 @@ export function Keys ({ comparison, view, show, onWritten, hasFixedColumns = fal
   }
   return (
     <>
-      <div class='toolbar'>
+      <div class='toolbar compare-tools'>
         <select aria-label='Collection' value={collection} onChange={({ currentTarget }) => show({ collection: currentTarget.value, prefix: '' })}>
           {[...new Set([...collections, collection])].map((name) => <option key={name} value={name}>{name}</option>)}
         </select>
@@ -113,7 +117,7 @@ export function Keys ({ comparison, view, show, onWritten, hasFixedColumns = fal
         </Notice>
       )}
       <CompareTable
-        columns={columns} rows={matching.slice(0, shownMax)} chosen={canPromote ? chosen : null}
+        columns={columns} rows={matching.slice(0, shownMax)} titleOf={titleOf} chosen={canPromote ? chosen : null}
         onChoose={choose} onOpen={(tenant, key) => setTask({ type: 'cell', tenant, key })}
         onColumns={hasFixedColumns ? null : (tenant) => show({ tenant })}
       />
@@ -122,7 +126,7 @@ export function Keys ({ comparison, view, show, onWritten, hasFixedColumns = fal
           {matching.length === 0 ? 'No keys to show.' : `${numberText(Math.min(shownMax, matching.length))} of ${countText(matching.length, 'key')}`}{' '}
           {matching.length > shownMax && <button class='quiet' onClick={() => setShownMax(2 * shownMax)}>Show more</button>}
         </span>
-        {tenants.length > 1 && <span><span class='differs'>≠</span> differs from the column on its left. Such rows show only the fields or lines that differ.</span>}
+        {tenants.length > 1 && <span><span class='differs'>≠</span> differs from the previous tenant. Such rows show only the fields or lines that differ.</span>}
       </div>
       {task?.type === 'promote' && (
         <Dialog label='Promote' onClose={close}>

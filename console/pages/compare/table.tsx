@@ -1,5 +1,7 @@
 import { Fragment, type ComponentChildren } from 'preact'
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks'
+import { FlagNotes, FlagResult } from '../../parts/flag/flag-controls.tsx'
+import { flagOf } from '../../parts/flag/flag.ts'
 import { toMarkers } from '../../parts/text/invisible.ts'
 import { RestrictionMarks } from '../../parts/restrictions.tsx'
 import { RoleMark } from '../../parts/role-mark.tsx'
@@ -11,6 +13,8 @@ import { excerptsOf, type Excerpt } from './excerpts.ts'
 interface Props {
   columns: Column[]
   rows: Row[]
+  /** Returns the heading of a column. */
+  titleOf: (tenant: string) => string
   /** The chosen keys. Null if the caller cannot promote. */
   chosen: ReadonlySet<string> | null
   onChoose: (keys: string[], isChosen: boolean) => void
@@ -21,10 +25,10 @@ interface Props {
 
 /** Keys in rows and tenants in columns. The arrow keys move between the cells. */
 export function CompareTable (props: Props) {
-  const { columns, rows, chosen, onChoose, onColumns } = props
+  const { columns, rows, titleOf, chosen, onChoose, onColumns } = props
   const tenants = columns.map(({ tenant }) => tenant)
   const box = useRef<HTMLDivElement>(null)
-  // On a narrow screen, the page of a service starts at production, its last column.
+  // If the columns do not fit, the page of a service starts at production, its last column.
   useLayoutEffect(() => { if (onColumns === null) box.current!.scrollLeft = box.current!.scrollWidth }, [])
   return (
     <div ref={box} class='panel compare' role='region' aria-label='Comparison' tabIndex={0}>
@@ -38,7 +42,7 @@ export function CompareTable (props: Props) {
               <th key={tenant} scope='col'>
                 <div class='column'>
                   <a aria-label={toMarkers(tenant)} href={link(['data', tenant, ...collection === undefined ? [] : [collection.name]])}>
-                    {tenant.split(/(?<=\/)/).map((part, index) => <Fragment key={index}>{part}<wbr /></Fragment>)}
+                    {titleOf(tenant).split(/(?<=\/)/).map((part, index) => <Fragment key={index}>{part}<wbr /></Fragment>)}
                   </a>
                   <RestrictionMarks tenant={tenant} />
                   <RoleMark tenant={tenant} />
@@ -81,7 +85,7 @@ function Choice ({ keys, chosen, onChoose, label, children }: ChoiceProps) {
   )
 }
 
-function KeyRow ({ row, columns, chosen, onChoose, onOpen }: Props & { row: Row }) {
+function KeyRow ({ row, columns, titleOf, chosen, onChoose, onOpen }: Props & { row: Row }) {
   const { key, cells } = row
   const excerpts = useMemo(() => {
     const values = [...new Set(cells.flatMap(({ value }) => value?.data ?? []))]
@@ -97,7 +101,11 @@ function KeyRow ({ row, columns, chosen, onChoose, onOpen }: Props & { row: Row 
       {cells.map((cell, at) => {
         const { tenant } = columns[at]!
         const excerpt = excerpts.get(cell.value?.data)
-        return <ValueCell key={tenant} {...cell} tenant={tenant} excerpt={excerpt} onOpen={() => onOpen(tenant, key)} />
+        return (
+          <ValueCell
+            key={tenant} {...cell} tenant={tenant} title={titleOf(tenant)} excerpt={excerpt} onOpen={() => onOpen(tenant, key)}
+          />
+        )
       })}
     </tr>
   )
@@ -105,21 +113,27 @@ function KeyRow ({ row, columns, chosen, onChoose, onOpen }: Props & { row: Row 
 
 interface CellProps extends Cell {
   tenant: string
+  /** A narrow screen repeats the heading of the column beside each value. */
+  title: string
   excerpt: Excerpt | undefined
   onOpen: () => void
 }
 
-function ValueCell ({ value, differs, tenant, excerpt, onOpen }: CellProps) {
+function ValueCell ({ value, differs, tenant, title, excerpt, onOpen }: CellProps) {
+  const flag = useMemo(() => flagOf(value?.data ?? ''), [value])
+  // The result of a flag says more than its fields.
+  const { lines = [], rest = '' } = flag === null ? excerpt ?? {} : {}
   return (
-    <td class={value === undefined ? 'missing' : sourceOf(tenant, value)}>
+    <td class={value === undefined ? 'missing' : sourceOf(tenant, value)} data-label={toMarkers(title)}>
       <button class='cell' aria-haspopup='dialog' onClick={onOpen}>
-        {differs && <span class='differs' role='img' aria-label='Differs from the column on the left.'>≠</span>}
-        {excerpt?.lines.map(({ field, text }, at) => (
+        {differs && <span class='differs' role='img' aria-label='Differs from the previous tenant.'>≠</span>}
+        {flag !== null && <span class='flag'><FlagResult flag={flag} /> <FlagNotes flag={flag} /></span>}
+        {lines.map(({ field, text }, at) => (
           <code key={at}>{field !== '' && <span class='field'>{field}: </span>}{text ?? <i>absent</i>}</code>
         ))}
         <span class='cell-facts'>
           {value === undefined ? 'not set' : <Source tenant={tenant} value={value} />}
-          {excerpt !== undefined && excerpt.rest !== '' && <span class='rest'>+ {excerpt.rest}</span>}
+          {rest !== '' && <span class='rest'>+ {rest}</span>}
         </span>
       </button>
     </td>

@@ -78,7 +78,7 @@ export function ClusterSection () {
         </Notice>
       ))}
       {isChecked && faults.length === 0 && expiring.length === 0 && (
-        <Notice kind='good'>No problems found.{consumers === null && ' The consumers were not checked.'}</Notice>
+        <Notice kind='good'>No problems found.{consumers === null && ' The instances were not checked.'}</Notice>
       )}
       <div class='tiles'>
         <Chart label='Changes' unit='per second' values={ratesOf(points.current, 'revision')} />

@@ -1,6 +1,6 @@
 import { Icon } from '../icon.tsx'
 import { toMarkers } from '../text/invisible.ts'
-import type { Flag, FlagMember } from './flag.ts'
+import { resultOf, resultText, type Flag, type FlagMember } from './flag.ts'
 
 interface Props {
   name: string
@@ -9,24 +9,38 @@ interface Props {
   onEdit: ((member: FlagMember) => void) | null
 }
 
-/** The state and the default variant of a flag, in one line. */
-export function FlagControls ({ name, flag: { isEnabled, variants, defaultVariant, hasRules }, onEdit }: Props) {
-  const state = isEnabled ? 'Enabled' : 'Disabled'
-  const variant = defaultVariant ?? 'none'
-  const choice = <><span class='muted'>Default variant</span> {defaultVariant === null ? variant : <code class='excerpt'>{variant}</code>}</>
+/** The result of a flag, and its controls. The switch is on only if programs get `true`, whatever the state is. */
+export function FlagControls ({ name, flag, onEdit }: Props) {
+  if (onEdit === null) return <span class='flag'><FlagResult flag={flag} /> <FlagNotes flag={flag} /></span>
+  const result = resultOf(flag)
+  const isSwitch = result === 'true' || result === 'false'
+  const verb = flag.isEnabled ? 'Disable' : 'Enable'
   return (
     <span class='flag'>
-      {onEdit === null && <><span>{state}</span> <span>{choice}</span></>}
-      {onEdit !== null && (
-        <>
-          <button role='switch' aria-checked={isEnabled} aria-label={toMarkers(name)} onClick={() => onEdit('state')}>{state}</button>
-          <button aria-label={toMarkers(`${name}: Default variant ${variant}`)} onClick={() => onEdit('defaultVariant')}>
-            {choice}<Icon name='pencil' />
-          </button>
-        </>
-      )}
-      {defaultVariant !== null && !variants.has(defaultVariant) && <span class='badge delete'>unknown variant</span>}
-      {hasRules && <span class='badge'>has rules</span>}
+      <button
+        role={isSwitch ? 'switch' : undefined} aria-checked={isSwitch ? result === 'true' : undefined}
+        aria-label={toMarkers(`${name} returns ${resultText(flag)}`)} onClick={() => onEdit('defaultVariant')}
+      >
+        <FlagResult flag={flag} />{!isSwitch && <Icon name='pencil' />}
+      </button>
+      <FlagNotes flag={flag} />
+      <button class='flag-state' aria-label={toMarkers(`${verb} ${name}`)} onClick={() => onEdit('state')}>{verb}</button>
     </span>
+  )
+}
+
+export function FlagResult ({ flag }: { flag: Flag }) {
+  const text = resultText(flag)
+  return <span><span class='muted'>Returns</span> {resultOf(flag) === null ? text : <code>{text}</code>}</span>
+}
+
+/** Says why programs get no variant, or that some get another one. */
+export function FlagNotes ({ flag: { isEnabled, variants, defaultVariant, hasRules } }: { flag: Flag }) {
+  return (
+    <>
+      {!isEnabled && <span class='badge rename'>disabled</span>}
+      {defaultVariant !== null && !variants.has(defaultVariant) && <span class='badge delete'>unknown variant</span>}
+      {isEnabled && hasRules && <span class='badge'>unless a rule applies</span>}
+    </>
   )
 }

@@ -1,6 +1,6 @@
 /** A feature flag in the format of flagd. Its form identifies it, because a collection needs no schema for flags. */
 import { membersOf } from '../../../model/json/json-text.ts'
-import { textOf } from '../text/text-value.ts'
+import { excerptOf, textOf } from '../text/text-value.ts'
 
 /** The members that have a control */
 export type FlagMember = 'state' | 'defaultVariant'
@@ -38,6 +38,24 @@ export function flagOf (json: string): Flag | null {
     // The value or its variants are not an object, or have a name twice.
     return null
   }
+}
+
+/** Returns the JSON text that programs get unless a rule applies. Null if they use the default in their code. */
+export function resultOf ({ isEnabled, variants, defaultVariant }: Flag): string | null {
+  return isEnabled && defaultVariant !== null ? variants.get(defaultVariant) ?? null : null
+}
+
+export function resultText (flag: Flag): string {
+  const result = resultOf(flag)
+  return result === null ? 'the default in the code' : excerptOf(result)
+}
+
+/** Returns the variant that flips the result of a boolean flag, or undefined if there is none. */
+export function oppositeVariantOf (flag: Flag): string | undefined {
+  const result = resultOf(flag)
+  if (result !== 'true' && result !== 'false') return undefined
+  const opposite = String(result === 'false')
+  return [...flag.variants].find(([, json]) => json === opposite)?.[0]
 }
 
 /** Returns the flag as JSON text, with one changed member. The others keep their order and their text. */
