@@ -83,8 +83,8 @@ async function sealed (key: string): Promise<unknown> {
 /** Returns names like those of the pods of a Deployment. */
 function podsOf (tenant: string, count: number): string[] {
   const suffixOf = (text: string, length: number): string => hash('sha256', text).slice(0, length)
-  const replicaSet = `${tenant.split('/').at(-1)}-${suffixOf(tenant, 8)}`
-  return Array.from({ length: count }, (_, at) => `${replicaSet}-${suffixOf(tenant + at, 5)}`)
+  const replicaSet = `${tenant.split('/').at(-1)}-${suffixOf(tenant, 4)}`
+  return Array.from({ length: count }, (_, at) => `${replicaSet}-${suffixOf(tenant + at, 4)}`)
 }
 
 /**

@@ -52,7 +52,7 @@ interface Shot {
 }
 
 /** The pictures of the manual, with their heights. */
-const images = { services: 800, service: 800, review: 800, caught: 640 }
+const images = { services: 785, service: 800, review: 810, caught: 660 }
 
 const looks = [[1440, 'light'], [1440, 'dark'], [390, 'light']] as const
 

@@ -117,6 +117,16 @@ test('the first page', { skip: without('chromium') }, async (t) => {
     await page.unrouteAll({ behavior: 'wait' })
   })
 
+  await t.test('raises the alarm for a failed canary only if its program is gone', async (t) => {
+    const { revision } = await request('GET', 'cluster')
+    const crash = { failed: true, trial: '99.1', rejected: { revision, reason: 'crash', trial: '99.1' } }
+    await report(dev, 'canary', crash)
+    await report('acme/shop/staging', 'canary', { ...crash, name: 'mail' })
+    await shows(instancesColumn, '1 unready1 starting 1 ready', '1 failed 1 ready', '1 running, 1 failed in a rollout')
+    t.strictSame(await page.locator('.flagged .environment').allTextContents(), ['production', 'staging'])
+    t.equal(await page.getByText('Rolling out').count(), 0)
+  })
+
   await t.test('shows rollouts and freezes in their rows, and fits a phone', async (t) => {
     const changes = [{ tenant: dev, collection: 'env', key: 'WORKERS', data: 4 }]
     const { id } = await request('POST', 'imports', { changes, message: hostile, stages: [{ ring: 'canary', seconds: 600 }] })

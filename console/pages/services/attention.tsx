@@ -9,7 +9,7 @@ import { ProposalList } from '../../parts/proposal-list.tsx'
 import { ReachedRolloutCard } from '../../parts/reached-rollout.tsx'
 import { link } from '../../parts/route.ts'
 import type { Activity } from './activity.ts'
-import { isFailing } from './row.ts'
+import { failingOf, programOf } from './row.ts'
 
 /** More would push the services off the screen. */
 const shownMax = 2
@@ -22,7 +22,7 @@ interface Props {
 
 /** Shows the decisions that wait for the caller and the recent failures, or nothing. */
 export function Attention ({ activity: { active, recent, partial }, instances, services }: Props) {
-  const programs = [...groupBy(instances.filter(isFailing), programOf).values()]
+  const programs = [...groupBy(failingOf(instances), programOf).values()]
   const stopped = partial.filter(({ state }) => state !== 'running')
   return (
     <div class='attention'>
@@ -100,10 +100,6 @@ function Program ({ failing, services }: { failing: Consumer[], services: Servic
       </a>
     </li>
   )
-}
-
-function programOf ({ tenant, name }: Consumer): string {
-  return JSON.stringify([tenant, name])
 }
 
 function needsCaller ({ state, actions }: ProposalSummary): boolean {

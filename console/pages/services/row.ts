@@ -1,5 +1,5 @@
 /** Collects the facts about one environment of a service, and decides whether it stands out. */
-import { conditionOf, type Consumer } from '../../../model/consumer.ts'
+import { conditionOf, isLive, type Consumer } from '../../../model/consumer.ts'
 import { isWithin } from '../../../model/names.ts'
 import {
   statusOf, type ProtectionList, type ShownFreeze,
@@ -35,21 +35,28 @@ export type Tone = typeof tones[number]
 const lateSecondsMax = 60
 
 export function toneOf ({ instances, rollouts, freezes, git }: Row): Tone {
-  if (instances.some(isFailing)) return 'bad'
+  if (failingOf(instances).length > 0) return 'bad'
   const own = rollouts.filter(({ ancestor }) => ancestor === undefined)
   const isPaused = own.some(({ state }) => state === 'paused')
   if (git?.differs || isPaused || instances.some(isStuck)) return 'warning'
   return own.length + freezes.length > 0 ? 'active' : 'quiet'
 }
 
-export function isFailing (instance: Consumer): boolean {
-  return ['failed', 'rejected', 'unready'].includes(conditionOf(instance)) &&
-    !isFailedCanary(instance)
+export function failingOf (instances: Consumer[]): Consumer[] {
+  const past = pastCanariesOf(instances)
+  return instances.filter((each) => (
+    ['failed', 'rejected', 'unready'].includes(conditionOf(each)) && !past.has(each)))
 }
 
-/** Such a canary stays listed for an hour, also after another instance has replaced it. */
-export function isFailedCanary ({ state, rejected }: Consumer): boolean {
-  return state === 'failed' && rejected?.trial !== undefined
+/** A failed canary stays listed for an hour. It is no alarm while its program still runs. */
+export function pastCanariesOf (instances: Consumer[]): Set<Consumer> {
+  const running = new Set(instances.filter(isLive).map(programOf))
+  return new Set(instances.filter((each) => (
+    each.state === 'failed' && each.rejected?.trial !== undefined && running.has(programOf(each)))))
+}
+
+export function programOf ({ tenant, name }: Consumer): string {
+  return JSON.stringify([tenant, name])
 }
 
 function isStuck (instance: Consumer): boolean {
@@ -66,7 +73,7 @@ export function freezesOf (tenant: string, list: ProtectionList): ShownFreeze[] 
 export function rolloutsOf (
   tenant: string, instances: Consumer[], activity: Activity
 ): RowRollout[] {
-  const tried = new Set(instances.flatMap(({ trials = [] }) => trials))
+  const tried = new Set(instances.filter(isLive).flatMap(({ trials = [] }) => trials))
   const found = new Map<number, RowRollout>()
   // The canaries also report the rollouts that the caller cannot read.
   for (const id of tried) found.set(id, { id, state: 'running' })

@@ -6,7 +6,7 @@ import type { Service } from '../../api/services.ts'
 import { ConsumerCounts } from '../../parts/consumers.tsx'
 import { Icon } from '../../parts/icon.tsx'
 import { link } from '../../parts/route.ts'
-import { isFailedCanary, toneOf, type Row, type RowRollout } from './row.ts'
+import { pastCanariesOf, toneOf, type Row, type RowRollout } from './row.ts'
 
 /** How much of the list of instances is known. With `problems`, only healthy ones are missing. */
 export type Coverage = 'loading' | 'unknown' | 'problems' | 'all'
@@ -64,16 +64,16 @@ function Name ({ service: { id, name }, rowCount }: { service: Service, rowCount
 function Instances ({ instances, coverage }: { instances: Consumer[], coverage: Coverage }) {
   if (coverage === 'loading') return null
   const isHealthy = (instance: Consumer): boolean => conditionOf(instance) === 'current'
-  const troubled = instances.filter((each) => !isHealthy(each) && !isFailedCanary(each))
+  const canaries = pastCanariesOf(instances)
+  const troubled = instances.filter((each) => !isHealthy(each) && !canaries.has(each))
   const healthy = instances.filter((each) => isHealthy(each) && !each.job && !each.spare)
-  const canaryCount = instances.filter(isFailedCanary).length
-  const hasProblems = troubled.length + canaryCount > 0
+  const hasProblems = troubled.length + canaries.size > 0
   const texts: string[] = []
   if (coverage === 'unknown') texts.push(hasProblems ? 'others unknown' : 'Unknown')
   else if (coverage === 'problems' && !hasProblems) texts.push('No problem reported')
   else if (coverage === 'all' && healthy.length > 0) texts.push(healthyText(healthy))
   else if (!hasProblems) texts.push(instances.length === 0 ? 'None reports' : 'Only jobs')
-  if (canaryCount > 0) texts.push(`${numberText(canaryCount)} failed in a rollout`)
+  if (canaries.size > 0) texts.push(`${numberText(canaries.size)} failed in a rollout`)
   return <><ConsumerCounts counts={countConditions(troubled)} /> {texts.join(', ')}</>
 }
 
