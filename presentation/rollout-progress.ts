@@ -101,6 +101,17 @@ export function fleetText (programs: readonly RolloutProgram[]): string {
   return parts.join(', ').replace(/, (?!.*, )/, ' and ')
 }
 
+/** Returns the instances that have the values, such as `2 of 12 instances`, or undefined if none has. */
+export function triedText (programs: readonly RolloutProgram[]): string | undefined {
+  const counts = countsOf(programs)
+  const tried = counts.picked + counts.trying + counts.rejected + counts.ended
+  if (tried === 0) return undefined
+  const extra = programs.flatMap(countedInstancesOf)
+    .filter(({ spare, state }) => spare && state !== 'waiting' && state !== 'untried').length
+  if (extra === tried) return countText(extra, 'extra instance')
+  return `${numberText(tried)} of ${countText(instanceCountOf(counts), 'instance')}`
+}
+
 /** Puts the programs with failures first, so that a shortened list has them. */
 export function failuresFirst (programs: readonly RolloutProgram[]): RolloutProgram[] {
   const failing = new Set(programs.filter(hasFailure))

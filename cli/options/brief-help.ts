@@ -12,7 +12,7 @@ const advancedOptions = [
   '--allow-older', '--documents', '--in-parts', '--keep-dots', '--omit-null', '--spring-profiles',
   // `run` and `sync`.
   '--allow', '--confirm-signal', '--drain', '--mark-ready', '--no-cache', '--no-repair',
-  '--no-text', '--signal', '--stop-timeout', '--trial-time',
+  '--no-text', '--signal', '--start-time', '--stop-timeout', '--trial-time',
 ]
 
 const advancedCommands = ['rollouts defaults']

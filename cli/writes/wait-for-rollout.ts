@@ -1,21 +1,18 @@
 import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { exposureText } from '../../presentation/caught.ts'
+import { causeText, culpritOf, exposureText } from '../../presentation/caught.ts'
 import type { ProposalSummary, RolloutDetails } from '../../presentation/responses.ts'
-import {
-  countsText, isInWaves, statusCountsOf, returningText,
-} from '../../presentation/rollout-progress.ts'
+import { returningText } from '../../presentation/rollout-progress.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import { isRejection, nullIfRefused, openCall, RejectedError, type Call } from '../api/call.ts'
 import { hasLostCredentials } from '../api/lost-credentials.ts'
 import { explainOldNode } from '../api/old-node.ts'
-import { instanceNoun } from '../terminal/instance-noun.ts'
 import { printWarning } from '../terminal/print-warning.ts'
-import { consumersText, currentStage, eventText, probeProblemOf } from '../terminal/rollout-text.ts'
 import { durationText } from '../terminal/time.ts'
 import { undoHint } from './listed-changes.ts'
-import { printNewLines, readStartingLines, type ProblemLine } from './starting-consumers.ts'
+import { RolloutProgress } from './rollout-progress.ts'
+import { readStartingLines } from './starting-consumers.ts'
 
 export const rolloutExitCodes = { notApplied: 4, unknown: 5 }
 
@@ -38,14 +35,7 @@ const requestMs = 10_000
 /** If no node has ever responded within this time, the URL is probably wrong. */
 const firstResponseMs = 15_000
 
-/** The result of the wait has the reason of these events. */
-const finalEvents = [
-  'aborted', 'undone', 'unconfirmed', 'rejected', 'withdrawn', 'outdated', 'expired',
-]
-
 const waitingStates = ['open', 'running', 'paused', 'applied']
-
-type Stage = RolloutDetails['stages'][number]
 
 /**
  * Waits until a rollout and its withdrawal or the watch of its last write have ended, and shows the
@@ -57,7 +47,7 @@ type Stage = RolloutDetails['stages'][number]
 export async function waitForRollout (wait: RolloutWait): Promise<RolloutDetails> {
   const { url, id, seconds = Infinity } = wait
   const call = await openCall(url, { timeoutMs: requestMs })
-  const progress = new Progress()
+  const progress = new RolloutProgress()
   const startedAt = performance.now()
   let last: RolloutDetails | undefined
   for (;;) {
@@ -120,11 +110,29 @@ function reportWatch (rollout: RolloutDetails): RolloutDetails {
   return rollout
 }
 
-function notApplied ({ id, state, reason, returning }: RolloutDetails): ExplainedError {
+function notApplied (rollout: RolloutDetails): ExplainedError {
+  const { id, state, reason, returning, exposure } = rollout
   const result = state === 'outdated' || state === 'expired' ? `is ${state}` : `was ${state}`
-  const cause = reason === undefined ? '.' : `: ${escapeLine(reason)}`
-  const rest = returning === undefined ? '' : `\nThe cluster is still ${returningText(returning)}.`
-  return new NotAppliedError(`rollout ${id} ${result}${cause}${rest}`, rolloutExitCodes.notApplied)
+  const storedCause = reason === undefined ? '.' : `: ${reason}`
+  const lines = (stderr.isTTY && caughtLines(rollout)) || [`rollout ${id} ${result}${storedCause}`]
+  if (returning !== undefined) lines.push(`The cluster is still ${returningText(returning)}.`)
+  else if (exposure !== undefined) {
+    // A script can take the last line for the reason.
+    if (stderr.isTTY) lines.push(exposureText(exposure))
+    else stderr.write(`${exposureText(exposure)}\n`)
+  }
+  return new NotAppliedError(lines.map(escapeLine).join('\n'), rolloutExitCodes.notApplied)
+}
+
+/** Returns null unless one canary explains the abort. After two attempts, the reason says more. */
+function caughtLines (rollout: RolloutDetails): string[] | null {
+  const culprit = culpritOf(rollout, rollout.exposure?.canaries)
+  if (culprit === undefined || rollout.events.some(({ type }) => type === 'retried')) return null
+  return [
+    `rollout ${rollout.id} was aborted before the change was stored.`,
+    causeText(culprit),
+    ...culprit.reason === undefined ? [] : [`  ${culprit.reason}`],
+  ]
 }
 
 function stillWatched ({ id, revision }: RolloutDetails): ExplainedError {
@@ -143,98 +151,4 @@ function unknownResult (id: number, cause: string): ExplainedError {
   const message = `the result of rollout ${id} is unknown: ${cause}\n` +
     `It can still be applied or aborted. To keep waiting, run: changewell rollouts wait ${id}`
   return new ExplainedError(message, rolloutExitCodes.unknown)
-}
-
-/** Prints only what is new, so that the log of a pipeline stays short. */
-class Progress {
-  /** The labels of the stages: the name of a ring, or a percentage. */
-  readonly #skipped = new Set<string>()
-  readonly #probeProblems = new Set<string>()
-  readonly #starting = new Set<string>()
-  #eventCount = 0
-  #status = ''
-  #isFailing = false
-
-  /** @param starting the consumers that the watch of the last write waits for */
-  show (rollout: RolloutDetails, starting: ProblemLine[]): void {
-    const { state, isWatched, returning, exposure } = rollout
-    this.#isFailing = false
-    this.#showEvents(rollout)
-    this.#showSkipped(rollout)
-    if (state === 'open') this.#showStatus(state, 'waiting for an approval')
-    else if (returning !== undefined) this.#showStatus(`${returning}`, returningText(returning))
-    else if (exposure !== undefined) this.#showStatus(state, exposureText(exposure))
-    else if (isWatched) this.#showStatus(state, 'watching the last write')
-    else if (state === 'running') this.#showRunning(rollout)
-    if (state === 'running') this.#showProbeProblems(rollout)
-    printNewLines(starting, this.#starting)
-  }
-
-  showFailure ({ message }: Error): void {
-    if (!this.#isFailing) printWarning(`${message} Retrying.`)
-    this.#isFailing = true
-  }
-
-  #showEvents ({ events }: RolloutDetails): void {
-    for (const event of events.slice(this.#eventCount)) {
-      const { reason, ...withoutReason } = event
-      stderr.write(`${eventText(finalEvents.includes(event.type) ? withoutReason : event)}\n`)
-    }
-    this.#eventCount = events.length
-  }
-
-  #showSkipped (rollout: RolloutDetails): void {
-    for (const stage of rollout.stages) {
-      const { state, ring: label } = stage
-      if (state !== 'skipped' || this.#skipped.has(label)) continue
-      this.#skipped.add(label)
-      printWarning(`the stage ${escapeLine(label)} was skipped: ${causeOfSkip(stage, rollout)}.`)
-    }
-  }
-
-  #showRunning (rollout: RolloutDetails): void {
-    const { stages, programs = [] } = rollout
-    const statuses = countsText(statusCountsOf(programs))
-    const instances = statuses === '' ? '' : `, instances: ${statuses}`
-    if (isInWaves(rollout)) {
-      return this.#showStatus(`waves${instances}`, `the rest follows in waves${instances}`)
-    }
-    const stage = currentStage(stages)
-    if (stage === undefined) return
-    const { ring: label, state, percent, secondsLeft } = stage
-    const phase = `${escapeLine(label)}: ${state}`
-    const inRings = `, ${instanceNoun(stderr)}s: ${consumersText(stage)}`
-    const counts = percent === undefined ? inRings : instances
-    const minutesLeft = Math.max(1, Math.ceil(secondsLeft / 60))
-    // In a large fleet, the counts change all the time.
-    const status = state === 'baking' ? `${phase} ${minutesLeft}` : phase + counts
-    this.#showStatus(status, `${phase}${counts}, ${durationText(secondsLeft)} left`)
-  }
-
-  /** A bad value looks like a slow start for minutes. Only the reason shows the difference. */
-  #showProbeProblems ({ programs = [] }: RolloutDetails): void {
-    printNewLines(programs.flatMap((each) => probeProblemOf(each) ?? []), this.#probeProblems)
-  }
-
-  /** @param status the line is omitted while this text stays the same */
-  #showStatus (status: string, line: string): void {
-    if (status !== this.#status) stderr.write(`  ${line}\n`)
-    this.#status = status
-  }
-}
-
-function causeOfSkip ({ percent }: Stage, rollout: RolloutDetails): string {
-  const hasLastWrite = rollout.revision !== undefined
-  if (hasLastWrite && isCutShort(rollout)) return 'a person has finished the rollout'
-  return percent === undefined
-    ? `no ${instanceNoun(stderr)} there would get the values`
-    : 'no running program could try the values'
-}
-
-function isCutShort ({ events, stages }: RolloutDetails): boolean {
-  const isFinishedByPerson = events.some(({ type, identity }) => (
-    type === 'finished' && identity !== undefined))
-  const hasStarted = (stage: Stage): boolean => events.some((event) => event.ring === stage.ring)
-  const skipsStartedStage = stages.some((stage) => stage.state === 'skipped' && hasStarted(stage))
-  return isFinishedByPerson || skipsStartedStage
 }

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import t from 'tap'
 import type { ConsumerList } from '../../model/consumer.ts'
 import { start, type RunningCommand } from '../app/command.ts'
+import { runInTerminal } from '../app/terminal.ts'
 import { program } from '../support/build.ts'
 import { freePort } from '../support/free-port.ts'
 import { containing, matches } from '../support/matches.ts'
@@ -58,7 +59,9 @@ for (const [when, text] of Object.entries(programs)) {
     const service = type(run)
     await waitFor(isCurrent, 'the program')
     matches(t, await type(protect).ended, { code: 0 })
-    matches(t, await type(typo).ended, { code: 4, stderr: patternOf(typo.output) })
+    const args = typo.command.split(' ').slice(1)
+    const { code, output } = await runInTerminal(t, args, [], { ...settings, CHANGEWELL_URL: url })
+    matches(t, { code, output: output.replaceAll('\r', '') }, { code: 4, output: patternOf(typo.output) })
     matches(t, await type(get).ended, { code: 0, stdout: `${get.output}\n` })
     await service.waitForOutput(/Berln\nUTC\n$/)
     await waitFor(isCurrent, 'the program with the good value')

@@ -41,7 +41,7 @@ const restartMsMax = 30_000
 export default function runCommand (command: Command): void {
   addNodeOptions(command)
     .description('Runs a program with the own and inherited values of a collection as environment variables, and restarts it after a change. ' +
-      'Passes on signals and the exit code. While no node responds, the command starts from its copy.')
+      'Passes on signals and the exit code. While no node responds, the command starts from its copy of the values.')
     .usage('[options] <collection> -- <program> [arguments...]')
     .addArgument(collectionArgument())
     .argument('<program...>', 'The program and its arguments')
@@ -53,8 +53,8 @@ export default function runCommand (command: Command): void {
     .option('--confirm-signal', 'Confirm a change if the program still runs --start-time after the signal. For a program that fetches its values itself.')
     .option('--once', 'Ignore later changes, and report nothing')
     .addOption(new Option('--job', 'Like --once, but report whether the program has exited with 0').conflicts(['once', 'signal', 'restart']))
-    .addOption(new Option('--restart', 'If the program fails with new values after --start-time, also as a canary, ' +
-      'start it with the previous ones instead of exiting').conflicts('once'))
+    .addOption(new Option('--restart', 'If a change crashes the program after a good start, ' +
+      'start it again with the previous values instead of exiting. Use it for services.').conflicts('once'))
     .addOption(new Option('--allow <name>', 'Accept a key that could take over the program, such as PATH. Can be repeated.')
       .argParser((name, names: string[] = []) => [...names, name]))
     .addOption(durationOption('--start-time <duration>', 'Confirm values only when the program has run this long. If it fails sooner, it returns to the previous values.').default(1, '1s'))

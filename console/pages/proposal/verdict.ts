@@ -1,6 +1,5 @@
-import { countText, numberText } from '../../../lib/amounts.ts'
 import { exposureText, isCaught } from '../../../presentation/caught.ts'
-import { countedInstancesOf, countsOf, instanceCountOf, returningText, workloadsOf } from '../../../presentation/rollout-progress.ts'
+import { countsOf, returningText, triedText, workloadsOf } from '../../../presentation/rollout-progress.ts'
 import type { Caller, ProposalEffects } from '../../../presentation/responses.ts'
 import { patternCovers } from '../../../model/tenant-pattern.ts'
 import type { Proposal } from '../../api/proposals.ts'
@@ -48,14 +47,10 @@ function situationOf (proposal: Proposal, effects: ProposalEffects | undefined, 
 /** Says how many instances have the change. */
 function trialText ({ rollout }: Proposal): string | undefined {
   const programs = rollout?.programs ?? []
-  const counts = countsOf(programs)
-  const tried = counts.picked + counts.trying + counts.rejected + counts.ended
-  if (tried === 0) return undefined
-  const total = instanceCountOf(counts)
-  const extra = programs.flatMap(countedInstancesOf)
-    .filter(({ spare, state }) => spare && state !== 'waiting' && state !== 'untried').length
-  const place = extra === tried ? countText(extra, 'extra instance') : `${numberText(tried)} of ${countText(total, 'instance')}`
-  const hasOthers = tried < total || programs.flatMap(workloadsOf).length > 0
+  const place = triedText(programs)
+  if (place === undefined) return undefined
+  const { waiting, untried } = countsOf(programs)
+  const hasOthers = waiting + untried + programs.flatMap(workloadsOf).length > 0
   return `The change is being tried on ${place}${hasOthers ? ', and the others keep the old values' : ''}.`
 }
 
