@@ -120,8 +120,8 @@ function stepText ({ programs = [] }: RolloutDetails, stage: Stage | undefined):
 }
 
 /** Like `stepText`. Returns null while no instance has the change. */
-function plainStepText ({ programs = [] }: RolloutDetails, stage: Stage | undefined): string | null {
-  const tried = triedText(programs)
+function plainStepText (rollout: RolloutDetails, stage: Stage | undefined): string | null {
+  const tried = triedText(rollout.programs ?? [])
   if (tried === undefined) return null
   if (stage === undefined) return `the change has reached ${tried}`
   const action = stage.state === 'baking' ? 'watching' : 'waiting for'

@@ -43,7 +43,8 @@ for (const [when, text] of Object.entries(programs)) {
     const shell = (line: string, more = {}): RunningCommand => (
       start(t, [`exec ${line}`], { ...settings, ...more }, { program: ['sh', '-c'], cwd }))
     t.equal(examples.length, 7)
-    const [create, put, feed, run, protect, typo, get] = examples as [Example, Example, Example, Example, Example, Example, Example]
+    const [create, put, feed] = examples as [Example, Example, Example]
+    const [run, protect, typo, get] = examples.slice(3) as [Example, Example, Example, Example]
 
     const url = /"url":"([^"]+)"/.exec(await shell('changewell serve').waitForOutput(/node started.*\n/))![1]!
     const type = ({ command }: Example): RunningCommand => (
@@ -61,7 +62,9 @@ for (const [when, text] of Object.entries(programs)) {
     matches(t, await type(protect).ended, { code: 0 })
     const args = typo.command.split(' ').slice(1)
     const { code, output } = await runInTerminal(t, args, [], { ...settings, CHANGEWELL_URL: url })
-    matches(t, { code, output: output.replaceAll('\r', '') }, { code: 4, output: patternOf(typo.output) })
+    const afterStart = typo.output.replace('rejected', 'crashed with').replace(' with the new values', '')
+    const expected = patternOf(text === source ? typo.output : afterStart)
+    matches(t, { code, output: output.replaceAll('\r', '') }, { code: 4, output: expected })
     matches(t, await type(get).ended, { code: 0, stdout: `${get.output}\n` })
     await service.waitForOutput(/Berln\nUTC\n$/)
     await waitFor(isCurrent, 'the program with the good value')
