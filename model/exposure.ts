@@ -1,6 +1,7 @@
 /* Says how far the values of an aborted rollout have come. See docs/decisions/0199. */
 import type { Instance } from './verdict/types.ts'
 
+/** The strongest evidence against the values comes first. */
 export const canaryFailures = ['rejected', 'crashed', 'unready', 'lost'] as const
 
 export type CanaryFailure = typeof canaryFailures[number]
@@ -20,8 +21,13 @@ export interface Exposure {
   total?: number
   /** From the start of the trial until the last instance was told to return. */
   seconds: number
-  /** The first `canariesMax` of `tried`. Those with a failure come first. */
+  /** The first `canariesMax` of `tried`. Those with a failure come first, as in `canaryFailures`. */
   canaries: Canary[]
 }
 
 export const canariesMax = 12
+
+/** A default name such as `web-7d9f:1:48151623` has a new last part after a restart. */
+export function withoutRandomPart (instance: string): string {
+  return instance.replace(/^(.+:.+):[\da-f]{8}$/, '$1')
+}

@@ -1,6 +1,6 @@
 /* Words for a rollout that was aborted. They contain names that readers have chosen, so escape them. */
 import { countText, numberText } from '../lib/amounts.ts'
-import type { Canary, CanaryFailure, Exposure } from '../model/exposure.ts'
+import { withoutRandomPart, type Canary, type CanaryFailure, type Exposure } from '../model/exposure.ts'
 
 /** A whole rollout, or the part that reaches a tenant. */
 interface Ended {
@@ -45,7 +45,6 @@ function lengthText (seconds: number): string {
   return minutes < 120 ? countText(minutes, 'minute') : countText(Math.ceil(minutes / 60), 'hour')
 }
 
-/** Omits the random part with which a default name such as `web-7d9f:1:48151623` ends. */
 export function instanceLabel ({ name, instance }: Pick<Canary, 'name' | 'instance'>): string {
-  return instance.replace(/^(.+:.+):[\da-f]{8}$/, '$1') || name
+  return withoutRandomPart(instance) || name
 }

@@ -1,6 +1,8 @@
-import { canariesMax, type Canary, type Exposure } from '../../model/exposure.ts'
+import {
+  canariesMax, canaryFailures, withoutRandomPart, type Canary, type Exposure,
+} from '../../model/exposure.ts'
 import { isWithin } from '../../model/names.ts'
-import type { ProposalRecord } from '../../model/proposal-record.ts'
+import type { ProposalEvent, ProposalRecord } from '../../model/proposal-record.ts'
 import { shortText } from '../../model/rollout/reasons.ts'
 import { partsOf, picksOf, type Trial } from '../../model/trial.ts'
 import type { Member } from '../consumers/members.ts'
@@ -22,9 +24,8 @@ export function exposureOf (
   const { trial, crews, gaps, part } = view
   // The overrides of a ring reach instances without a trial.
   if (trial === undefined || ringStagesOf(record).length > 0) return undefined
-  // Some instances of the first attempt have returned before the abort.
-  const retry = record.events.findLast(({ type }) => type === 'retried')
-  if (retry !== undefined && trial.revision <= retry.revision) return undefined
+  // Other instances can have had the values in an earlier trial.
+  if (record.events.some(endsTrial)) return undefined
 
   const canaries = crews.flatMap((crew) => canariesOf(crew, part!))
   // The record also has the places whose process no node knows.
@@ -34,7 +35,7 @@ export function exposureOf (
 
   // The readers of a rollout have rights for the names at its start.
   const shown = canaries.filter((each) => record.tenants.some((top) => isWithin(each.tenant, top)))
-  shown.sort((a, b) => Number(a.failure === undefined) - Number(b.failure === undefined))
+  shown.sort((a, b) => rankOf(a) - rankOf(b))
   return {
     tried,
     ...isTotalKnown && { total: tried + others.length },
@@ -47,6 +48,14 @@ export function secondsSinceStart ({ startedAt }: Trial, time: number): number {
   return Math.max(1, Math.ceil((time - startedAt) / 1000))
 }
 
+function endsTrial ({ type, pauseCause }: ProposalEvent): boolean {
+  return type === 'retried' || pauseCause === 'restored'
+}
+
+function rankOf ({ failure }: Canary): number {
+  return failure === undefined ? canaryFailures.length : canaryFailures.indexOf(failure)
+}
+
 /** The processes of one place count as one instance if they have the same name. */
 function canariesOf ({ places, units }: Crew, part: string): Canary[] {
   const canaries: Canary[] = []
@@ -55,7 +64,8 @@ function canariesOf ({ places, units }: Crew, part: string): Canary[] {
     for (const { head } of picks.flatMap((pick) => units.get(pick) ?? [])) {
       const { tenant, name, instance, isSpare } = head
       const canary: Canary = { tenant, name, instance, ...isSpare === true && { spare: true } }
-      byName.set(instance, { ...canary, ...byName.get(instance), ...failureOf(head, part) })
+      const key = withoutRandomPart(instance)
+      byName.set(key, { ...canary, ...byName.get(key), ...failureOf(head, part) })
     }
     canaries.push(...byName.values())
   }

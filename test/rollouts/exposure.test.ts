@@ -1,5 +1,7 @@
 import t from 'tap'
-import { exposureText, instanceLabel } from '../../presentation/caught.ts'
+import type { NewEvent } from '../../model/proposal-record.ts'
+import { exposureOf } from '../../plugins/rollouts/exposure.ts'
+import { culpritOf, exposureText, instanceLabel } from '../../presentation/caught.ts'
 import { run } from '../app/command.ts'
 import { bearer, files, tokenOf } from '../auth/files.ts'
 import { containing, matches } from '../support/matches.ts'
@@ -62,6 +64,49 @@ t.test('names a canary that is not ready, with the result of its probe', async (
   await canary.report()
   await node.post(`/rollouts/${id}/abort`, {})
   matches(t, (await ended(fleet, id)).exposure.canaries, [{ instance: canary.instance, failure: 'unready', reason: 'status 500' }])
+})
+
+t.test('counts a container once that has restarted with the values', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const [first] = await fleet.add(1, 'web', { instance: 'web-a:1:11111111' })
+  await fleet.add(2)
+  const id = await fleet.start()
+  await fleet.event(id, 'stage-confirmed')
+  await first.leave()
+  const [second] = await fleet.add(1, 'web', { instance: 'web-a:1:22222222' })
+  await waitFor(() => second.trial !== null, 'the trial of the successor', 90)
+  await node.post(`/rollouts/${id}/abort`, {})
+  matches(t, (await ended(fleet, id)).exposure, { tried: 1, total: 3 })
+})
+
+t.test('blames the canary that has rejected the change, and not one that was lost before', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const [lost] = await fleet.add(1)
+  await fleet.add(2)
+  const id = await fleet.start()
+  await fleet.event(id, 'stage-confirmed')
+  lost.kill()
+  await waitFor(async () => (await node.get(`/rollouts/${id}`)).body.programs[0].counts.ended === 1, 'the loss', 90)
+  const [rejecting] = await fleet.add(1, 'web', { onTrial: () => 'reject' })
+  const rollout = await ended(fleet, id)
+  t.strictSame(rollout.exposure.canaries.map(({ failure }: any) => failure), ['rejected', 'lost'])
+  t.equal(culpritOf(rollout, rollout.exposure.canaries)!.instance, rejecting.instance)
+})
+
+t.test('gives no numbers that would omit an earlier trial', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  await fleet.add(3)
+  const id = await fleet.start()
+  await fleet.event(id, 'stage-confirmed')
+  const record = fleet.record(id)
+  const view = await node.app.trials.view('', record)
+  const triedAfter = (event: NewEvent): number | undefined => {
+    const events = [{ ...record.events[0]!, ...event }, ...record.events]
+    return exposureOf({ ...record, events }, view, Date.now())?.tried
+  }
+  t.equal(triedAfter({ type: 'paused', pauseCause: 'manual' }), 1)
+  t.equal(triedAfter({ type: 'paused', pauseCause: 'restored' }), undefined)
+  t.equal(triedAfter({ type: 'retried' }), undefined)
 })
 
 t.test('tells a team of all its tenants, and of the failure of its own instance only', async (t) => {

@@ -33,8 +33,8 @@ const exposure = Type.Object({
   seconds: integer('Time from the start of the trial until the last instance was told to return.'),
   canaries,
 }, {
-  description: 'Shortly after an abort: how far the values of the last attempt have come. Absent before cluster version 5, with rings, ' +
-    'and if a write or a deletion has ended the trial at once.',
+  description: 'Shortly after an abort: how far the values have come. Absent before cluster version 5, with rings, ' +
+    'after a second attempt or a restore, and if a write or a deletion has ended the trial at once.',
 })
 
 const stageRequest = Type.Object({
