@@ -19,7 +19,7 @@ export interface Exposure {
   tried: number
   /** The number of instances that the write would have reached. Absent if it is not known. */
   total?: number
-  /** From the start of the trial until the last instance was told to return. */
+  /** From the start of the trial until it has ended for the last instance. */
   seconds: number
   /** The first `canariesMax` of `tried`. Those with a failure come first, as in `canaryFailures`. */
   canaries: Canary[]

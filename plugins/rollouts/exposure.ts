@@ -13,15 +13,15 @@ import { ringStagesOf } from './queries.ts'
 type Failure = Pick<Canary, 'failure' | 'reason'>
 
 /**
- * Describes the instances that have the values of a rollout at its abort. Returns undefined if the
- * trial does not tell the whole story.
+ * Describes the instances that have the values of a rollout at its abort. Returns undefined if
+ * instances outside its trial can have had them.
  *
  * @param time of the cluster
  */
 export function exposureOf (
   record: ProposalRecord, view: TrialView, time: number
 ): Exposure | undefined {
-  const { trial, crews, gaps, part } = view
+  const { trial, crews, isIncomplete, part } = view
   // The overrides of a ring reach instances without a trial.
   if (trial === undefined || ringStagesOf(record).length > 0) return undefined
   // Other instances can have had the values in an earlier trial.
@@ -31,7 +31,7 @@ export function exposureOf (
   // The record also has the places whose process no node knows.
   const tried = Math.max(canaries.length, picksOf(trial).size)
   const others = crews.flatMap(othersOf)
-  const isTotalKnown = gaps.length === 0 && !others.some(({ isWorkload }) => isWorkload)
+  const isTotalKnown = !isIncomplete && !others.some(({ isWorkload }) => isWorkload)
 
   // The readers of a rollout have rights for the names at its start.
   const shown = canaries.filter((each) => record.tenants.some((top) => isWithin(each.tenant, top)))

@@ -160,6 +160,11 @@ export class TrialView {
     return this.#facts.now
   }
 
+  /** True if processes may run that no crew counts, such as those of a node that is down. */
+  get isIncomplete (): boolean {
+    return this.gaps.length > 0 || this.#facts.members.some(({ end }) => end?.how === 'missing')
+  }
+
   /** The running processes that have the trial. */
   get picked (): Member[] {
     const places = this.crews.flatMap((crew) => crew.places)

@@ -1,6 +1,9 @@
 import t from 'tap'
 import type { NewEvent } from '../../model/proposal-record.ts'
+import type { Member } from '../../plugins/consumers/members.ts'
 import { exposureOf } from '../../plugins/rollouts/exposure.ts'
+import type { Crew } from '../../plugins/trials/crews.ts'
+import { TrialView } from '../../plugins/trials/trial-view.ts'
 import { culpritOf, exposureText, instanceLabel } from '../../presentation/caught.ts'
 import { run } from '../app/command.ts'
 import { bearer, files, tokenOf } from '../auth/files.ts'
@@ -93,7 +96,7 @@ t.test('blames the canary that has rejected the change, and not one that was los
   t.equal(culpritOf(rollout, rollout.exposure.canaries)!.instance, rejecting.instance)
 })
 
-t.test('gives no numbers that would omit an earlier trial', async (t) => {
+t.test('gives no numbers that would omit an earlier trial, or the instances of a dead node', async (t) => {
   const fleet = await Fleet.create(t, node)
   await fleet.add(3)
   const id = await fleet.start()
@@ -107,6 +110,15 @@ t.test('gives no numbers that would omit an earlier trial', async (t) => {
   t.equal(triedAfter({ type: 'paused', pauseCause: 'manual' }), 1)
   t.equal(triedAfter({ type: 'paused', pauseCause: 'restored' }), undefined)
   t.equal(triedAfter({ type: 'retried' }), undefined)
+
+  const [{ free: [last], units }] = view.crews as [Crew]
+  const totalWith = (end: Member['end']): number | undefined => {
+    const members = [...units.values()].map(({ head }) => head === last!.head ? { ...head, end } : head)
+    const facts = { now: view.now, time: Date.now(), gaps: [], members, oversized: new Set<Member>() }
+    return exposureOf(record, new TrialView(id, view.trial, facts), facts.time)!.total
+  }
+  t.equal(totalWith(undefined), 3)
+  t.equal(totalWith({ how: 'missing', at: view.now, quietSince: view.now, awaitedUntil: Infinity }), undefined)
 })
 
 t.test('tells a team of all its tenants, and of the failure of its own instance only', async (t) => {

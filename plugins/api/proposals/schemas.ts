@@ -30,7 +30,7 @@ const failedTenant = Type.Optional(Type.String({
 const exposure = Type.Object({
   tried: integer('Number of instances that have had the values.'),
   total: Type.Optional(integer('Number of instances that the write would have reached. Absent if the list was incomplete, or had a workload.')),
-  seconds: integer('Time from the start of the trial until the last instance was told to return.'),
+  seconds: integer('Time from the start of the trial until it has ended for the last instance.'),
   canaries,
 }, {
   description: 'Shortly after an abort: how far the values have come. Absent before cluster version 5, with rings, ' +
