@@ -35,8 +35,8 @@ export function Consumers ({ tenant }: { tenant: string }) {
       {value !== undefined && <Gaps list={value} />}
       {value !== undefined && total === 0 && (
         <p class='muted'>
-          No instance reports that it reads this tenant. <code>changewell run</code>, <code>changewell sync</code> and the
-          libraries report by default.
+          No instance reports that it reads this tenant. <code>changewell run</code>,{' '}
+          <code>changewell sync</code> and the libraries report by default.
         </p>
       )}
       {value !== undefined && total > 0 && (

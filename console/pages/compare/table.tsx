@@ -42,7 +42,9 @@ export function CompareTable (props: Props) {
               <th key={tenant} scope='col'>
                 <div class='column'>
                   <a aria-label={toMarkers(tenant)} href={link(['data', tenant, ...collection === undefined ? [] : [collection.name]])}>
-                    {titleOf(tenant).split(/(?<=\/)/).map((part, index) => <Fragment key={index}>{part}<wbr /></Fragment>)}
+                    {titleOf(tenant).split(/(?<=\/)/).map((part, index) => (
+                      <Fragment key={index}>{part}<wbr /></Fragment>
+                    ))}
                   </a>
                   <RestrictionMarks tenant={tenant} />
                   <RoleMark tenant={tenant} />
@@ -103,7 +105,8 @@ function KeyRow ({ row, columns, titleOf, chosen, onChoose, onOpen }: Props & { 
         const excerpt = excerpts.get(cell.value?.data)
         return (
           <ValueCell
-            key={tenant} {...cell} tenant={tenant} title={titleOf(tenant)} excerpt={excerpt} onOpen={() => onOpen(tenant, key)}
+            key={tenant} {...cell} tenant={tenant} title={titleOf(tenant)} excerpt={excerpt}
+            onOpen={() => onOpen(tenant, key)}
           />
         )
       })}

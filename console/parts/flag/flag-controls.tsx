@@ -9,7 +9,7 @@ interface Props {
   onEdit: ((member: FlagMember) => void) | null
 }
 
-/** The result of a flag, and its controls. The switch is on only if programs get `true`, whatever the state is. */
+/** The result of a flag, and its controls. The switch follows the result, because an enabled flag can be off. */
 export function FlagControls ({ name, flag, onEdit }: Props) {
   if (onEdit === null) return <span class='flag'><FlagResult flag={flag} /> <FlagNotes flag={flag} /></span>
   const result = resultOf(flag)
