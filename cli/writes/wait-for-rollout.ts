@@ -124,10 +124,10 @@ function notApplied (rollout: RolloutDetails): ExplainedError {
   return new NotAppliedError(lines.map(escapeLine).join('\n'), rolloutExitCodes.notApplied)
 }
 
-/** Returns null unless one canary explains the abort. After two attempts, the reason says more. */
+/** Returns null unless one canary explains the abort. */
 function caughtLines (rollout: RolloutDetails): string[] | null {
   const culprit = culpritOf(rollout, rollout.exposure?.canaries)
-  if (culprit === undefined || rollout.events.some(({ type }) => type === 'retried')) return null
+  if (culprit === undefined) return null
   return [
     `rollout ${rollout.id} was aborted before the change was stored.`,
     causeText(culprit),

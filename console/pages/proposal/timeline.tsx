@@ -15,21 +15,18 @@ const tones: Record<string, string> = {
   aborted: 'warning',
 }
 
-/** The events of a proposal, oldest first. */
+/** The events of a proposal, oldest first. The top of the page explains an abort. */
 export function Timeline ({ events }: Pick<Proposal, 'events'>) {
-  // The top of the page explains an abort. Only after two attempts does the stored reason say more.
-  const hasOneAttempt = events.every(({ type }) => type !== 'retried')
   return (
     <section aria-label='Timeline'>
       <h2>Timeline</h2>
       <ol class='timeline'>
         {events.map((event) => {
           const { type, sequence, ring, identity, reason, timestamp, previous, revision } = event
-          const isExplained = type === 'aborted' && hasOneAttempt
           return (
             <li key={sequence} class={`tone-${tones[type] ?? 'neutral'}`}>
               <p><b>{type.replace('-', ' ')}</b>{ring !== undefined && ` ${percentOf(ring.split(' of ')[0]!) === undefined ? 'in' : 'at'} ${ring}`}{identity !== undefined && ` by ${authorText(identity, event)}`}</p>
-              {reason !== undefined && !isExplained && <blockquote>{reason}</blockquote>}
+              {reason !== undefined && type !== 'aborted' && <blockquote>{reason}</blockquote>}
               <small>
                 <time dateTime={timestamp}>{timeText(timestamp)}</time>
                 {previous !== undefined && <> · <a href={link(['changes', String(revision)])}>revision {revision}</a></>}

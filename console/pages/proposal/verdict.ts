@@ -55,14 +55,14 @@ function trialText ({ rollout }: Proposal): string | undefined {
 }
 
 function abortedSituation (proposal: Proposal, by: string): Situation {
-  const { reason, exposure, returning, events } = proposal
-  const isRepeated = events.some(({ type }) => type === 'retried')
+  const { reason, exposure, returning, commit } = proposal
   const isCounted = exposure !== undefined && returning === undefined
+  const nextStep = commit === undefined ? '' : ' It came from a commit, so correct or revert it in Git.'
   return {
     headline: isCaught(proposal) ? 'Caught before it was stored' : `Aborted${by}`,
-    fact: isCounted ? `${isRepeated ? 'In the second attempt, ' : ''}${exposureText(exposure)}` : undefined,
+    fact: isCounted ? exposureText(exposure) : undefined,
     reason,
-    advice: 'The change is taken back, and the stored values are unchanged.',
+    advice: `The change is taken back, and the stored values are unchanged.${nextStep}`,
   }
 }
 

@@ -29,6 +29,9 @@ const commandsWithoutValues = [
 /** These see only the requests and the disks that the test searches. */
 const nodeCommands = ['serve', 'cluster', 'recover']
 
+/** It needs Kubernetes. `test/kubelet/scenarios/controller-access.ts` searches for its secret. */
+const controller = 'controller'
+
 test('finds a marker in encoded and compressed data', async (t) => {
   for (const prefix of ['', 'a', 'ab']) {
     const bytes = Buffer.from(`${prefix}${plain}.`)
@@ -180,7 +183,7 @@ test('keeps the plain text only where the user has asked for it', { skip: withou
       `revert acme --at ${revision} --yes`, 'history acme --json', 'audit acme --json', 'backup all.backup',
       'load all.ndjson', 'restore all.backup --data-dir restored',
     ]) await succeed(line)
-    const known = [...commandsWithoutValues, ...nodeCommands, ...commands.map(({ line }) => line.split(' ')[0])]
+    const known = [...commandsWithoutValues, ...nodeCommands, controller, ...commands.map(({ line }) => line.split(' ')[0])]
     const all = (await succeed('--help')).match(/(?<=^ {2})[a-z]+(?= {2})/gm)!
     t.strictSame(all.filter((name) => !known.includes(name)), [], 'has used every command')
   })
