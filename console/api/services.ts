@@ -26,6 +26,9 @@ const partName = /^(locks|canary)$/
 /** Usual names of environments, in the order in which a change passes them. Other names come before production. */
 const stages = [/^(dev|local)/i, /^(test|qa|int)/i, /^(stag|uat|pre)/i, /^(?!prod|live|canary)/i, /^canary/i, /^/]
 
+/** Puts `service-4` before `service-10`. */
+const naturalOrder = new Intl.Collator(undefined, { numeric: true }).compare
+
 /** @param tenants the tenants that the caller can read */
 export function servicesOf (tenants: readonly NamedTenant[]): Service[] {
   const readable = new Set(tenants.map(({ name }) => name))
@@ -67,7 +70,7 @@ export function servicesOf (tenants: readonly NamedTenant[]): Service[] {
     return [...inEnvironments(parent, environments), ...children.filter(isGroup).flatMap(below)]
   }
 
-  return below('').sort((a, b) => a.name.localeCompare(b.name) || a.id.localeCompare(b.id))
+  return below('').sort((a, b) => naturalOrder(a.name, b.name) || naturalOrder(a.id, b.id))
 }
 
 /** Returns a function that lists the children of a tenant. It includes the ancestors that the caller cannot read. */

@@ -1,6 +1,7 @@
 import { useMemo, useState } from 'preact/hooks'
 import { numberText } from '../../lib/amounts.ts'
 import { conditionOf, gapsOf, type ConsumerList } from '../../model/consumer.ts'
+import { isWithin } from '../../model/names.ts'
 import { findFaults } from '../../presentation/cluster-faults.ts'
 import type { Tenant, TenantPage } from '../../presentation/responses.ts'
 import { ApiError, get } from '../api/call.ts'
@@ -13,7 +14,7 @@ import { environmentsOf, groupByTop, parentOf, servicesOf } from '../api/service
 import { useTenants } from '../api/tenants.ts'
 import { Gaps, totalOf } from '../parts/consumers.tsx'
 import { FirstStep } from '../parts/first-step.tsx'
-import { Failure, Notice, Warnings } from '../parts/notice.tsx'
+import { Failure, Notice } from '../parts/notice.tsx'
 import { link } from '../parts/route.ts'
 import { noActivity, readActivity } from './services/activity.ts'
 import { Attention } from './services/attention.tsx'
@@ -25,6 +26,7 @@ import { ServiceTable, type Coverage } from './services/table.tsx'
 const updateSeconds = 10
 const gitSeconds = 30
 const shownMax = 200
+const otherTenantsMax = 20
 
 /** The first page has the decisions of the caller, and one row for each environment of each service. */
 export function ServicesPage () {
@@ -53,11 +55,11 @@ function Empty ({ onTenant }: { onTenant: () => void }) {
 }
 
 function Services ({ tenants }: { tenants: readonly Tenant[] }) {
-  const { services, environments, readable, roots } = useMemo(() => {
+  const { services, environments, roots } = useMemo(() => {
     const services = servicesOf(tenants)
     const readable = new Set(tenants.map(({ name }) => name))
     const roots = [...readable].filter((name) => !readable.has(parentOf(name)))
-    return { services, environments: services.flatMap(environmentsOf).map(({ tenant }) => tenant), readable, roots }
+    return { services, environments: services.flatMap(environmentsOf).map(({ tenant }) => tenant), roots }
   }, [tenants])
   const seesAll = useCaller().read.includes('*')
   const protections = useProtections()
@@ -68,7 +70,7 @@ function Services ({ tenants }: { tenants: readonly Tenant[] }) {
   // The start and the end of a rollout change the comparison.
   const activeIds = [...known.active, ...known.partial].map(({ id, state }) => id + state).join()
   const git = useLoaded(async (signal) => (
-    isLoading ? undefined : await compareWithGit(environments, readable, signal)
+    isLoading ? undefined : await compareWithGit(environments, roots, signal)
   ), [isLoading, activeIds], gitSeconds)
   const [search, setSearch] = useState('')
 
@@ -87,8 +89,9 @@ function Services ({ tenants }: { tenants: readonly Tenant[] }) {
   }
   const groups = services.filter(({ id }) => id.toLowerCase().includes(search.toLowerCase())).map((service) => {
     const rows = environmentsOf(service).map(rowOf)
-    return { service, rows, rank: Math.min(...rows.map((row) => tones.indexOf(toneOf(row)))) }
-  }).sort((a, b) => a.rank - b.rank)
+    const rank = Math.min(...rows.map((row) => tones.indexOf(toneOf(row))))
+    return { service, rows, rank, isIdle: rows.every(({ instances }) => instances.length === 0) }
+  }).sort((a, b) => a.rank - b.rank || Number(a.isIdle) - Number(b.isIdle))
   const hasGit = (git.value?.states.size ?? 0) > 0
 
   return (
@@ -106,7 +109,7 @@ function Services ({ tenants }: { tenants: readonly Tenant[] }) {
       {!seesAll && roots.length > rootsMax && (
         <Notice kind='warning'>Your roles cover more than {rootsMax} separate tenants, so rollouts of their defaults can be missing.</Notice>
       )}
-      <GitNotice {...git} />
+      <GitNotice {...git} roots={roots} />
       {search === '' && <Attention activity={known} instances={list?.consumers ?? []} services={services} />}
       {groups.length === 0
         ? <p class='panel empty'>No service has this name.</p>
@@ -125,13 +128,22 @@ function coverageOf ({ value, error }: Loaded<ConsumerList>): Coverage {
   return value.consumers.some((each) => conditionOf(each) === 'current') ? 'problems' : 'unknown'
 }
 
-function GitNotice ({ value, error }: Loaded<GitComparison | undefined>) {
+function GitNotice ({ value, error, roots }: Loaded<GitComparison | undefined> & { roots: string[] }) {
   // During an upgrade, a load balancer can send the request to a node of 0.4.0.
   if (error instanceof ApiError && ['ROUTE_NOT_FOUND', 'CLUSTER_VERSION_TOO_LOW'].includes(error.code)) return null
   const { gaps = [], others = [] } = error === undefined ? value ?? {} : { gaps: [error.message] }
-  const warnings = others.map(({ tenant, text }) => `${tenant} differs from Git: ${text}.`)
-  if (gaps.length > 0) warnings.unshift(`The comparison with Git is incomplete. ${gaps.join(' ')}`)
-  return <Warnings warnings={warnings} />
+  if (gaps.length + others.length === 0) return null
+  // A team sees the defaults of a hidden ancestor in its own tenant.
+  const pathOf = (tenant: string): string[] => ['data', roots.find((root) => isWithin(root, tenant)) ?? tenant]
+  return (
+    <Notice kind='warning'>
+      {gaps.length > 0 && <p>The comparison with Git is incomplete. {gaps.join(' ')}</p>}
+      {others.slice(0, otherTenantsMax).map(({ tenant, text }) => (
+        <p key={tenant}><a class='inline' href={link(pathOf(tenant))}>{tenant}</a> differs from Git: {text}.</p>
+      ))}
+      {others.length > otherTenantsMax && <p>and {numberText(others.length - otherTenantsMax)} more</p>}
+    </Notice>
+  )
 }
 
 /** Sends an administrator to Operations if a node has a problem. */

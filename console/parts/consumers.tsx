@@ -57,9 +57,15 @@ export function Consumers ({ tenant }: { tenant: string }) {
   )
 }
 
-export function ConsumerCounts ({ counts }: { counts: Partial<Record<Condition, number>> }) {
+interface CountsProps {
+  counts: Partial<Record<Condition, number>>
+  /** Replace the names of some conditions. */
+  words?: Record<string, string>
+}
+
+export function ConsumerCounts ({ counts, words = {} }: CountsProps) {
   const present = Object.entries(counts).filter(([, count]) => count > 0)
-  return <>{present.map(([state, count]) => <span key={state} class={`state ${state}`}>{numberText(count)} {state}</span>)}</>
+  return <>{present.map(([state, count]) => <span key={state} class={`state ${state}`}>{numberText(count)} {words[state] ?? state}</span>)}</>
 }
 
 /** Returns the number of consumers that cannot work with their values. */

@@ -17,6 +17,7 @@ const querystring = Type.Object({
   descendants: Type.Optional(Type.Boolean({
     description: 'If `false`, omits the items of child tenants.', examples: [true],
   })),
+  summary: Type.Optional(Type.Boolean({ description: 'Adds `tenants` to the response.', examples: [true] })),
   consistency,
 }, { additionalProperties: false })
 
@@ -33,6 +34,15 @@ const item = Type.Object({
   }),
 })
 
+const tenantSummary = Type.Object({
+  tenant: Type.String({ description: 'Name of the tenant.' }),
+  inGit: Type.Boolean({ description: 'Is `true` if a mark names the tenant.' }),
+  addedCount: Type.Integer({ minimum: 0, description: 'Number of permanent keys that Git lacks, in the collections that it has.' }),
+  temporaryCount: Type.Integer({ minimum: 0, description: 'Number of values with a TTL or a lease in these collections.' }),
+  rollingCount: Type.Integer({ minimum: 0, description: 'The part of the total `rollingCount` that belongs to this tenant.' }),
+  otherCollections: Type.Array(Type.String(), { description: 'Names of the collections that have keys, and that Git lacks.' }),
+})
+
 export const leftOut = Type.Object({
   items: Type.Array(item, {
     description: `At most ${leftOutLimits.items} items. A longer list first loses those with the reason \`replaced\`.`,
@@ -43,6 +53,10 @@ export const leftOut = Type.Object({
   gaps: Type.Array(Type.String(), {
     description: 'One sentence for each reason why items can be missing. An empty `items` means agreement only if this list is empty too.',
   }),
+  tenants: Type.Optional(Type.Array(tenantSummary, {
+    description: 'Only with `summary`: the tenant and its child tenants. With `inherit`, also each ancestor with a count above 0 for the keys that reach the tenant. ' +
+      'Empty if there is a gap, or if Git has none of these tenants.',
+  })),
 }, {
   examples: [{
     items: [{ tenant: 'acme', collection: 'settings', key: 'timeoutMs', commit: '9fceb02d0ae5', reason: 'taken-back' }],
@@ -65,14 +79,14 @@ async function leftOutRoute (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'listLeftOut',
       summary: 'List changes that are left out',
-      description: 'Compares the current data of the tenant and its child tenants with the marks of `changewell apply --git`, also with those of its ancestors. Lists each tenant, collection, key, schema and sharing that differs. Items that no mark names are not listed.',
+      description: 'Compares the current data of the tenant and its child tenants with the marks of `changewell apply --git`, also with those of its ancestors. Lists each tenant, collection, key, schema and sharing that differs. Items that no mark names are not listed, but `summary` counts such keys.',
       tags: ['changes'],
       params: tenantParams(),
       querystring,
       response: { 200: withHeaders(leftOut, inheritHeader), ...problems },
     },
   }, async (request, reply) => {
-    const { descendants = true } = request.query
+    const { descendants = true, summary = false } = request.query
     const inherit = confirmInherit(request.query, reply)
     if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
 
@@ -80,7 +94,8 @@ async function leftOutRoute (instance: FastifyInstance): Promise<void> {
       app.access.recheck(request)
       const tenant = database.catalog.existingTenant(request.params.tenant)
       const { id, name } = tenant
-      const found = await new LeftOutSearch(database, { tenant, descendants, inherit }).run()
+      const comparison = new LeftOutSearch(database, { tenant, descendants, inherit })
+      const found = await (summary ? comparison.runWithSummaries() : comparison.run())
       // The search compares by name, and another tenant can have got the name meanwhile.
       if (database.catalog.tenantByName(name)?.id === id) return found
       return { items: [], rollingCount: 0, gaps: ['The tenant was renamed or deleted during the request.'] }

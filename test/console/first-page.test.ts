@@ -5,7 +5,7 @@ import { hashOf, keyOf, present } from '../../formats/mark/item.ts'
 import { emptyState, encodeState, type MarkEntry, type Waiting } from '../../formats/mark/state.ts'
 import { without } from '../support/requirements.ts'
 import { waitFor } from '../support/wait-for.ts'
-import { addConsole, checkAccessibility } from './page.ts'
+import { addConsole, checkAccessibility, openPage } from './page.ts'
 import { dev, openServices, production, tenantPath } from './services.ts'
 
 before(addConsole)
@@ -47,7 +47,7 @@ test('the first page', { skip: without('chromium') }, async (t) => {
 
   await t.test('has a quiet row for each environment, also at the old address', async (t) => {
     await page.goto(`${url}/#/services`)
-    await shows(instancesColumn, 'None reports', 'None reports', 'None reports')
+    await shows(instancesColumn, 'No instances', 'No instances', 'No instances')
     t.equal(await page.locator('tbody tr').count(), 90)
     t.equal(await page.locator('.flagged, .attention section').count(), 0)
     t.equal(await page.locator('nav [aria-current]').textContent(), 'Services')
@@ -61,7 +61,7 @@ test('the first page', { skip: without('chromium') }, async (t) => {
     ])
     const putMark = (ifVersion: number, content: string) => request('PUT', 'tenants/acme/marks/git', { ifVersion, parts: [content] })
     await putMark(0, encodeState({ ...emptyState(), entries }))
-    await shows(gitColumn, 'Equals Git', 'No known difference', 'Equals Git')
+    await shows(gitColumn, 'Equals Git', 'Not in Git', 'Equals Git')
 
     const others = Array.from({ length: 29 }, (_, at) => ['dev', 'staging', 'production'].map((name) => `acme/service-${at + 10}/${name}`))
     for (const tenant of others.flat()) entries.set(keyOf({ tenant }), [hashOf(present)])
@@ -70,12 +70,13 @@ test('the first page', { skip: without('chromium') }, async (t) => {
       changes: [{ type: 'collection-create', tenant: dev, collection: 'flags' }, { tenant: dev, collection: 'flags', key: 'a', data: 1 }],
     })
     await put(production, 'ADDED', 1)
-    await shows(gitColumn, '1 key not in Git', 'Not in Git', 'Equals Git, except flags')
+    await shows(gitColumn, '1 key not in Git', 'Not in Git', 'Equals Git, except the collection flags')
 
     await put(production, 'WORKERS', 9)
     await put('acme/shop', 'REGION', 'us')
-    await shows(gitColumn, '1 change outside Git', 'Not in Git', 'Defaults differ')
+    await shows(gitColumn, '1 change outside Git, 1 key not in Git', 'Not in Git', 'Defaults differ')
     await page.getByText('acme/shop differs from Git: 1 change outside Git.').waitFor()
+    t.equal(await page.getByRole('status').getByRole('link', { name: 'acme/shop' }).getAttribute('href'), '#/data/acme%2Fshop')
     await put('acme/shop', 'REGION', 'eu')
 
     entries.set(keyOf({ tenant: production, collection: 'env', key: 'WORKERS' }), [hashed(12), hashed(9)])
@@ -84,7 +85,7 @@ test('the first page', { skip: without('chromium') }, async (t) => {
     await request('POST', 'tenants', { name: `${dev}/canary`, ring: true })
     const changes = [{ tenant: dev, collection: 'env', key: 'WORKERS', data: 3 }]
     const { id } = await request('POST', 'imports', { changes, stages: [{ ring: 'canary', seconds: 600 }] })
-    await shows(gitColumn, '1 change left out', 'Not in Git', 'Depends on a rollout')
+    await shows(gitColumn, '1 change left out, 1 key not in Git', 'Not in Git', 'Depends on a rollout')
     await request('POST', `rollouts/${id}/abort`, {})
 
     await putMark(3, gzipSync(' '.repeat(5_000_000)).toString('base64'))
@@ -92,6 +93,27 @@ test('the first page', { skip: without('chromium') }, async (t) => {
     await page.getByText('The comparison with Git is incomplete.').waitFor()
     t.equal(await page.getByText('Equals Git').count(), 0)
     await request('DELETE', 'tenants/acme/marks/git')
+  })
+
+  await t.test('tells a team with a wildcard role what differs, and sorts its services', async (t) => {
+    const tenants = ['dev', 'production'].flatMap((name) => ['web-10', 'web-4', 'web-20'].map((service) => `corp/${name}/${service}`))
+    await request('POST', 'imports', {
+      changes: [
+        ...['corp', 'corp/dev', 'corp/production', ...tenants].map((tenant) => ({ type: 'tenant-create', tenant })),
+        ...tenants.flatMap((tenant) => [{ type: 'collection-create', tenant, collection: 'env' }, { tenant, collection: 'env', key: 'K', data: 1 }]),
+      ],
+    })
+    const entries = new Map(tenants.flatMap((tenant) => entriesOf(tenant, { K: 1 })))
+    await request('PUT', 'tenants/corp/marks/git', { ifVersion: 0, parts: [encodeState({ ...emptyState(), entries })] })
+    await put('corp/dev/web-4', 'ADDED', 1)
+    await request('PUT', `${tenantPath('corp/production/web-4')}/collections/env/keys/K`, { data: 2, ttlSeconds: 3600, keepPrevious: true })
+    await report('corp/dev/web-20', 'a')
+    const { secret } = await request('POST', 'tokens', { name: 'web', read: ['corp/*/web-4', 'corp/*/web-10', 'corp/*/web-20'] })
+    const teamPage = await openPage(t, url, '', { extraHTTPHeaders: { authorization: `Bearer ${secret}` } })
+    await teamPage.getByText('1 temporary value').waitFor()
+    await teamPage.getByText('1 running').waitFor()
+    t.strictSame(await teamPage.locator('td.git').allTextContents(), ['1 temporary value', '1 key not in Git', ...Array(4).fill('Equals Git')])
+    t.strictSame(await teamPage.locator('tbody small').allTextContents(), ['corp/*/web-4', 'corp/*/web-20', 'corp/*/web-10'])
   })
 
   await t.test('puts a service with failing instances first, and keeps names as text', async (t) => {

@@ -26,9 +26,10 @@ test('a team that can read only its service', { skip: without('chromium') }, asy
     await rollouts.getByText('aborted').waitFor()
     t.strictSame(await rollouts.locator('code').allTextContents(), ['env › POOL'])
     await page.getByRole('region', { name: 'Failing instances' }).getByText('too short').waitFor()
-    const row = page.getByRole('row').filter({ hasText: 'No known difference' })
+    const row = page.getByRole('row').filter({ hasText: 'Retry more' })
     await row.waitFor()
-    t.match(await row.textContent(), /^checkout acme\/\*\/checkoutproduction1 rejected.*Rolling out Retry moreNo known/)
+    const text = await row.textContent()
+    t.match(text, /^checkout acme\/\*\/checkoutproduction1 on earlier values.*Rolling out Retry more$/)
     await checkAccessibility(t, page, 'services')
   })
 

@@ -61,6 +61,18 @@ t.test('lists an undone commit and reports it to a team, until Git reverts it', 
   t.strictSame([messages('left-out').length, messages('agreed')[0].summary], [1, `Git and the cluster agree again in ${team}`])
 })
 
+t.test('calls a key that rm has deleted replaced, and counts a value of put --for', async (t) => {
+  const tenant = 'edited'
+  await openJobs(t, tenant).job({ 'env.json': '{"A":1,"B":1}' })
+  await run(t, ['rm', `${tenant}/env`, 'A'], settingsOf(admin))
+  await run(t, ['put', `${tenant}/env`, 'B', '2', '--for', '1h'], settingsOf(admin))
+  const { items, tenants } = await leftOut(tenant, '?summary=true')
+  t.strictSame(items.map(({ key, reason }: any) => [key, reason]), [['A', 'replaced']])
+  t.strictSame(tenants, [
+    { tenant, inGit: true, addedCount: 0, temporaryCount: 1, rollingCount: 0, otherCollections: [] },
+  ])
+})
+
 t.test('omits the changes of a running or paused rollout, and lists them after its abort', async (t) => {
   const tenant = 'aborted'
   const { job, head } = openJobs(t, tenant)

@@ -57,6 +57,47 @@ t.test('shows a team only its own items, and the defaults that reach it', async 
   t.equal((await node.get(`${pathOf(top)}/left-out`, team)).status, 403)
 })
 
+t.test('counts further keys and temporary values, for a team only those that reach it', async (t) => {
+  const [top, a, b] = await createTree()
+  const team = await create('wildcard', { read: ['*/a'] })
+  const summaries = async (tenant: string, caller = team) => (await leftOut(tenant, '?inherit=true&summary=true', caller)).tenants
+  t.strictSame(await summaries(a), [], 'without a mark')
+  const secret = { tenant: top, collection: 'secret' }
+  const flags = { tenant: a, collection: 'flags' }
+  await write({ type: 'collection-update', tenant: top, collection: 'env', shared: true },
+    { type: 'collection-create', ...secret }, { type: 'collection-create', ...flags })
+  await mark(top, [[secret, [hashOf(present)]], ...[top, a, b].flatMap((tenant): Array<[ItemName, MarkEntry]> => [
+    [{ tenant }, [hashOf(present)]], [{ tenant, collection: 'env' }, [hashOf(present)]], [env(tenant, 'K'), [hashed(1)]],
+  ])])
+  const equal = { inGit: true, addedCount: 0, temporaryCount: 0, rollingCount: 0, otherCollections: [] }
+  const temporary = { data: 2, ttlSeconds: 3600, keepPrevious: true }
+  await write({ ...secret, key: 'S', data: 1 }, { ...env(top, 'K'), ...temporary }, { ...env(b, 'ADDED'), data: 1 })
+  t.strictSame(await summaries(a), [{ tenant: a, ...equal }], 'hidden and overridden keys do not count')
+
+  await write({ ...env(top, 'DEFAULT'), data: 1 }, { ...env(a, 'K'), ...temporary }, { ...env(a, 'ADDED'), data: 1 },
+    { ...flags, key: 'F', data: 1 }, { type: 'tenant-create', tenant: `${b}/locks` })
+  const own = { tenant: a, ...equal, addedCount: 1, temporaryCount: 1, otherCollections: ['flags'] }
+  t.strictSame(await summaries(a), [{ tenant: top, ...equal, addedCount: 1 }, own])
+  t.strictSame(await summaries(top, admin), [
+    { tenant: top, ...equal, addedCount: 2, temporaryCount: 1 }, own, { tenant: b, ...equal, addedCount: 1 },
+    { tenant: `${b}/locks`, ...equal, inGit: false },
+  ])
+  t.strictSame(await leftOut(top), agreement)
+  await store(a, 'AAAA')
+  t.strictSame(await summaries(a), [], 'with a gap')
+})
+
+t.test('tells a key that was deleted by hand from one that an undo has deleted', async (t) => {
+  const [top, a, b] = await createTree()
+  const revision = await write({ ...env(a, 'NEW'), data: 1 })
+  await write({ ...env(b, 'NEW'), data: 1 })
+  const created: MarkEntry = [hashed(1), '', commit, revision - 1]
+  await mark(top, [[env(a, 'NEW'), created], [env(b, 'NEW'), created]])
+  await node.post(`/changes/${revision}/undo`, { message: 'Too early' }, admin)
+  await write({ type: 'delete', ...env(b, 'NEW') })
+  t.strictSame((await leftOut(top)).items.map(({ reason }: any) => reason), ['taken-back', 'replaced'])
+})
+
 t.test('prefers the nearest mark, and ignores what it says about other tenants', async (t) => {
   const [top, a, b] = await createTree()
   await mark(top, [[env(a, 'K'), undone], [env(b, 'K'), undone]])

@@ -11,6 +11,8 @@ import { pastCanariesOf, toneOf, type Row, type RowRollout } from './row.ts'
 /** How much of the list of instances is known. With `problems`, only healthy ones are missing. */
 export type Coverage = 'loading' | 'unknown' | 'problems' | 'all'
 
+const plainWords = { rejected: 'on earlier values', silent: 'not reporting' }
+
 interface Props {
   groups: { service: Service, rows: Row[] }[]
   coverage: Coverage
@@ -72,9 +74,10 @@ function Instances ({ instances, coverage }: { instances: Consumer[], coverage: 
   if (coverage === 'unknown') texts.push(hasProblems ? 'others unknown' : 'Unknown')
   else if (coverage === 'problems' && !hasProblems) texts.push('No problem reported')
   else if (coverage === 'all' && healthy.length > 0) texts.push(healthyText(healthy))
-  else if (!hasProblems) texts.push(instances.length === 0 ? 'None reports' : 'Only jobs')
+  else if (!hasProblems) texts.push(instances.length === 0 ? 'No instances' : 'Only jobs')
   if (canaries.size > 0) texts.push(`${numberText(canaries.size)} failed in a rollout`)
-  return <><ConsumerCounts counts={countConditions(troubled)} /> {texts.join(', ')}</>
+  const counts = countConditions(troubled)
+  return <><ConsumerCounts counts={counts} words={plainWords} /> {texts.join(', ')}</>
 }
 
 /** Without a probe, only the arrival of the values is known. */

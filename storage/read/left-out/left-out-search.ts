@@ -1,18 +1,19 @@
 /* Compares the marks of `apply --git` with the data. See docs/internals/marks.md. */
-import { hashOf, keyOf, present, type ItemName } from '../../../formats/mark/item.ts'
+import { hashOf, itemOf, keyOf, present, type ItemName } from '../../../formats/mark/item.ts'
 import { isTakenBack, waitCauses, type MarkState } from '../../../formats/mark/state.ts'
 import { Slices } from '../../../lib/pacing/slices.ts'
 import { isWithin } from '../../../model/names.ts'
 import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
 import { idsOf, type CollectionRow, type TenantNode } from '../../rows/catalog.ts'
+import { headOf } from '../../rows/change.ts'
 import type { Proposals } from '../../rows/proposals.ts'
 import { isSourceOf, sourcesOf } from '../../rows/sources.ts'
 import type { StoredValue } from '../../../model/types.ts'
-import type { CachedDatabase } from '../inheritance.ts'
 import { readMark, readMarkedDescendants, readMarkVersion } from '../marks.ts'
-import { readPastValue } from '../past-values.ts'
+import { readPastChange, readPastValue } from '../past-values.ts'
 import { readValue } from '../values.ts'
 import { readRollingItems } from './rolling-items.ts'
+import { TenantSummaries, type CountedDatabase, type TenantSummary } from './tenant-summaries.ts'
 import { unpackMark, wantedItems, type WantedItem } from './wanted-items.ts'
 
 export const leftOutReasons = ['taken-back', 'replaced', ...waitCauses] as const
@@ -26,6 +27,7 @@ export interface LeftOut {
   items: LeftOutItem[]
   rollingCount: number
   gaps: string[]
+  tenants?: TenantSummary[]
 }
 
 export interface LeftOutQuery {
@@ -34,7 +36,7 @@ export interface LeftOutQuery {
   inherit: boolean
 }
 
-interface SearchedDatabase extends CachedDatabase {
+interface SearchedDatabase extends CountedDatabase {
   readonly proposals: Proposals
   betweenBatches: <Result>(read: () => Result) => Promise<Result>
 }
@@ -71,7 +73,9 @@ export class LeftOutSearch {
   readonly #gaps = new Set<string>()
   /** By the result of `keyOf`. */
   readonly #items = new Map<string, LeftOutItem>()
-  #rollingCount = 0
+  readonly #markedIds = new Set<string>()
+  /** By tenant. */
+  readonly #rollingCounts = new Map<string, number>()
   #markBytes = 0
   #dataBytes = 0
 
@@ -93,7 +97,26 @@ export class LeftOutSearch {
       await this.#add(await this.#compareMark(top))
     }
     const items = [...this.#items.values()]
-    return { items, rollingCount: this.#rollingCount, gaps: [...this.#gaps] }
+    const rollingCount = [...this.#rollingCounts.values()].reduce((sum, count) => sum + count, 0)
+    return { items, rollingCount, gaps: [...this.#gaps] }
+  }
+
+  /** Like `run`, and adds `tenants`. */
+  async runWithSummaries (): Promise<LeftOut> {
+    const view = await this.#database.store.view()
+    try {
+      const found = await this.run()
+      // With a gap, a key from Git could look added.
+      if (found.gaps.length > 0 || this.#markedIds.size === 0) return { ...found, tenants: [] }
+      const marked = { ids: this.#markedIds, rollingCounts: this.#rollingCounts }
+      const summaries = new TenantSummaries(this.#database, view, marked)
+      const tenants = await summaries.read(this.#query.tenant, this.#query)
+      if (!summaries.isComplete) return { ...found, gaps: [gapTexts.tooMuch], tenants: [] }
+      const isGitUsed = tenants.some(({ inGit }) => inGit)
+      return { ...found, tenants: isGitUsed ? tenants : [] }
+    } finally {
+      await view.release()
+    }
   }
 
   /** Records a gap if the search must end. */
@@ -109,8 +132,13 @@ export class LeftOutSearch {
     for (const [id, finding] of findings) {
       if (this.#slices.isOver) await this.#slices.next()
       this.#items.delete(id)
-      if (finding === 'rolling') this.#rollingCount++
-      else if (finding !== null) this.#items.set(id, finding)
+      this.#markedIds.add(id)
+      if (finding === 'rolling') {
+        const { tenant } = itemOf(id)
+        this.#rollingCounts.set(tenant, (this.#rollingCounts.get(tenant) ?? 0) + 1)
+      } else if (finding !== null) {
+        this.#items.set(id, finding)
+      }
     }
     if (this.#items.size <= leftOutLimits.items) return
     this.#gaps.add(gapTexts.tooMany)
@@ -212,7 +240,21 @@ export class LeftOutSearch {
     const [, replaced, , previousRevision = 0] = origin
     const isBack = isTakenBack(origin, current, revision) ||
       (replaced === null && await this.#pastHashOf(name, previousRevision) === current)
-    return { ...item, reason: isBack ? 'taken-back' : 'replaced' }
+    const isDeleted = isBack && content === undefined &&
+      await this.#isDeletedByHand(name, previousRevision)
+    return { ...item, reason: isBack && !isDeleted ? 'taken-back' : 'replaced' }
+  }
+
+  /** The undo of a person is an ordinary write, but it always has a message. */
+  async #isDeletedByHand ({ tenant, collection, key }: ItemName, since: number): Promise<boolean> {
+    const { catalog, store, revision } = this.#database
+    const row = catalog.tenantByName(tenant)?.collections.get(collection!)
+    if (row === undefined || key === undefined) return false
+    const change = await readPastChange(store, idsOf(row), key, revision)
+    this.#dataBytes += change?.bytes ?? 0
+    if (change?.scope.type !== 'delete' || change.revision <= since) return false
+    const { message, undoneProposal, automatic, expired, lease } = headOf(change.text)
+    return (message ?? undoneProposal ?? automatic ?? expired ?? lease) === undefined
   }
 
   /** A mark has no hash of a replaced secret. Returns null if the history lacks the value. */
