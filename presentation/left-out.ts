@@ -53,7 +53,8 @@ export function groupLeftOut (all: LeftOutItem[]): LeftOutGroup[] {
 }
 
 /** Returns the name that a plan shows, and that `--overwrite` takes. */
-export function leftOutName ({ tenant, collection, key, pattern, shared }: LeftOutItem): string {
+export function leftOutName (item: Omit<LeftOutItem, 'reason'>): string {
+  const { tenant, collection, key, pattern, shared } = item
   const container = collection === undefined ? `${tenant}/` : `${tenant}/${collection}/`
   if (pattern !== undefined) return `${container} (schema for ${pattern})`
   return shared === undefined ? `${container}${key ?? ''}` : `${container} (sharing)`

@@ -5,6 +5,7 @@ import { Type } from '../../lib/schema-type.ts'
 import {
   leftOutLimits, leftOutReasons, LeftOutSearch, type LeftOut,
 } from '../../storage/read/left-out/left-out-search.ts'
+import { countedKeysMax } from '../../storage/read/left-out/tenant-summaries.ts'
 import { FairSemaphore } from '../fairness/fair-semaphore.ts'
 import { consistency, problems, tenantParams, withHeaders } from '../http/route-schemas.ts'
 import { confirmInherit, inheritHeader, inheritQuery } from './inherit.ts'
@@ -17,7 +18,7 @@ const querystring = Type.Object({
   descendants: Type.Optional(Type.Boolean({
     description: 'If `false`, omits the items of child tenants.', examples: [true],
   })),
-  summary: Type.Optional(Type.Boolean({ description: 'Adds `tenants` to the response.', examples: [true] })),
+  summary: Type.Optional(Type.Boolean({ description: 'Adds `tenants` and `countedKeys` to the response.', examples: [true] })),
   consistency,
 }, { additionalProperties: false })
 
@@ -43,6 +44,13 @@ const tenantSummary = Type.Object({
   otherCollections: Type.Array(Type.String(), { description: 'Names of the collections that have keys, and that Git lacks.' }),
 })
 
+const countedKey = Type.Object({
+  tenant: Type.String({ description: 'Name of the tenant.' }),
+  collection: Type.String({ description: 'Name of the collection.' }),
+  key: Type.String({ description: 'Name of the key.' }),
+  temporary: Type.Boolean({ description: 'Is `true` for a temporary value, and `false` for a permanent key that Git lacks.' }),
+})
+
 export const leftOut = Type.Object({
   items: Type.Array(item, {
     description: `At most ${leftOutLimits.items} items. A longer list first loses those with the reason \`replaced\`.`,
@@ -56,6 +64,9 @@ export const leftOut = Type.Object({
   tenants: Type.Optional(Type.Array(tenantSummary, {
     description: 'Only with `summary`: the tenant and its child tenants. With `inherit`, also each ancestor with a count above 0 for the keys that reach the tenant. ' +
       'Empty if there is a gap, or if Git has none of these tenants.',
+  })),
+  countedKeys: Type.Optional(Type.Array(countedKey, {
+    description: `Only with \`summary\`: the first ${countedKeysMax} added or temporary keys that \`tenants\` counts.`,
   })),
 }, {
   examples: [{

@@ -114,6 +114,12 @@ test('the first page', { skip: without('chromium') }, async (t) => {
     await teamPage.getByText('1 running').waitFor()
     t.strictSame(await teamPage.locator('td.git').allTextContents(), ['1 temporary value', '1 key not in Git', ...Array(4).fill('Equals Git')])
     t.strictSame(await teamPage.locator('tbody small').allTextContents(), ['corp/*/web-4', 'corp/*/web-20', 'corp/*/web-10'])
+    await teamPage.getByRole('link', { name: '1 key not in Git' }).click()
+    const notice = teamPage.getByRole('note', { name: 'Left out' })
+    await notice.waitFor()
+    t.strictSame(await notice.locator('p:not(.muted), li').allInnerTexts(), [
+      'The values differ from Git', 'Keys that are not in Git', 'corp/dev/web-4/env/ADDED', 'Temporary values', 'corp/production/web-4/env/K',
+    ])
   })
 
   await t.test('puts a service with failing instances first, and keeps names as text', async (t) => {

@@ -78,6 +78,9 @@ t.test('counts further keys and temporary values, for a team only those that rea
     { ...flags, key: 'F', data: 1 }, { type: 'tenant-create', tenant: `${b}/locks` })
   const own = { tenant: a, ...equal, addedCount: 1, temporaryCount: 1, otherCollections: ['flags'] }
   t.strictSame(await summaries(a), [{ tenant: top, ...equal, addedCount: 1 }, own])
+  t.strictSame((await leftOut(a, '?inherit=true&summary=true', team)).countedKeys, [
+    { ...env(top, 'DEFAULT'), temporary: false }, { ...env(a, 'ADDED'), temporary: false }, { ...env(a, 'K'), temporary: true },
+  ])
   t.strictSame(await summaries(top, admin), [
     { tenant: top, ...equal, addedCount: 2, temporaryCount: 1 }, own, { tenant: b, ...equal, addedCount: 1 },
     { tenant: `${b}/locks`, ...equal, inGit: false },

@@ -44,7 +44,7 @@ export function Attention ({ activity: { active, recent, partial }, instances, s
         title='Taken back in the last day'
         proposals={recent.filter(({ state }) => state === 'aborted')}
       />
-      <Section title='Rollouts that reach your tenants' items={stopped}>
+      <Section title='Rollouts that reach your tenants' items={stopped} limit={1}>
         {(shown) => shown.map((each) => <ReachedRolloutCard key={each.id} rollout={each} />)}
       </Section>
     </div>
@@ -54,16 +54,17 @@ export function Attention ({ activity: { active, recent, partial }, instances, s
 interface SectionProps<Item> {
   title: string
   items: Item[]
+  limit?: number
   children: (shown: Item[]) => ComponentChildren
 }
 
-function Section<Item> ({ title, items, children }: SectionProps<Item>) {
+function Section<Item> ({ title, items, limit = shownMax, children }: SectionProps<Item>) {
   if (items.length === 0) return null
-  const rest = items.slice(shownMax)
+  const rest = items.slice(limit)
   return (
     <section aria-label={title}>
       <h2>{title}</h2>
-      {children(items.slice(0, shownMax))}
+      {children(items.slice(0, limit))}
       {rest.length > 0 && (
         <Details summary={`${numberText(rest.length)} more`}>{children(rest)}</Details>
       )}

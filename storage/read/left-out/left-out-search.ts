@@ -13,7 +13,9 @@ import { readMark, readMarkedDescendants, readMarkVersion } from '../marks.ts'
 import { readPastChange, readPastValue } from '../past-values.ts'
 import { readValue } from '../values.ts'
 import { readRollingItems } from './rolling-items.ts'
-import { TenantSummaries, type CountedDatabase, type TenantSummary } from './tenant-summaries.ts'
+import {
+  TenantSummaries, type CountedDatabase, type CountedKey, type TenantSummary,
+} from './tenant-summaries.ts'
 import { unpackMark, wantedItems, type WantedItem } from './wanted-items.ts'
 
 export const leftOutReasons = ['taken-back', 'replaced', ...waitCauses] as const
@@ -28,6 +30,7 @@ export interface LeftOut {
   rollingCount: number
   gaps: string[]
   tenants?: TenantSummary[]
+  countedKeys?: CountedKey[]
 }
 
 export interface LeftOutQuery {
@@ -101,19 +104,19 @@ export class LeftOutSearch {
     return { items, rollingCount, gaps: [...this.#gaps] }
   }
 
-  /** Like `run`, and adds `tenants`. */
+  /** Like `run`, and adds `tenants` and `countedKeys`. */
   async runWithSummaries (): Promise<LeftOut> {
     const view = await this.#database.store.view()
     try {
-      const found = await this.run()
+      const found = { ...await this.run(), tenants: [], countedKeys: [] }
       // With a gap, a key from Git could look added.
-      if (found.gaps.length > 0 || this.#markedIds.size === 0) return { ...found, tenants: [] }
+      if (found.gaps.length > 0 || this.#markedIds.size === 0) return found
       const marked = { ids: this.#markedIds, rollingCounts: this.#rollingCounts }
       const summaries = new TenantSummaries(this.#database, view, marked)
       const tenants = await summaries.read(this.#query.tenant, this.#query)
-      if (!summaries.isComplete) return { ...found, gaps: [gapTexts.tooMuch], tenants: [] }
+      if (!summaries.isComplete) return { ...found, gaps: [gapTexts.tooMuch] }
       const isGitUsed = tenants.some(({ inGit }) => inGit)
-      return { ...found, tenants: isGitUsed ? tenants : [] }
+      return isGitUsed ? { ...found, tenants, countedKeys: summaries.keys } : found
     } finally {
       await view.release()
     }

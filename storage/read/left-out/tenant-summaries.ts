@@ -20,6 +20,14 @@ export interface TenantSummary {
   otherCollections: string[]
 }
 
+/** A key that counts as added or temporary. */
+export interface CountedKey {
+  tenant: string
+  collection: string
+  key: string
+  temporary: boolean
+}
+
 export interface CountedDatabase extends CachedDatabase {
   readonly usage: Pick<UsageCounters, 'collection'>
 }
@@ -32,12 +40,16 @@ export interface Marked {
   rollingCounts: ReadonlyMap<string, number>
 }
 
+export const countedKeysMax = 100
+
 const readBytesMax = 64 * 1024 * 1024
 
 /** The least that a row counts, and what a tenant or a collection counts. */
 const [rowBytesMin, containerBytes] = [512, 4096]
 
 export class TenantSummaries {
+  /** The first keys that `read` has counted. */
+  readonly keys: CountedKey[] = []
   readonly #database: CountedDatabase
   readonly #view: View
   readonly #marked: Marked
@@ -114,10 +126,11 @@ export class TenantSummaries {
       if (!isLive(stored.value)) continue
       const { key, ttlSeconds, lease } = decodeValue(valueKeyName(stored.key), stored.value)
       const isTemporary = ttlSeconds !== undefined || lease !== undefined
-      const id = keyOf({ tenant: summary.tenant, collection: row.name, key })
-      if (!isTemporary && this.#marked.ids.has(id)) continue
+      const name = { tenant: summary.tenant, collection: row.name, key }
+      if (!isTemporary && this.#marked.ids.has(keyOf(name))) continue
       if (await this.#isInAny(nearer, key)) continue
       summary[isTemporary ? 'temporaryCount' : 'addedCount']++
+      if (this.keys.length < countedKeysMax) this.keys.push({ ...name, temporary: isTemporary })
     }
   }
 
