@@ -6,7 +6,7 @@ import type { LeftOutItem } from './responses.ts'
 
 /** The items of one commit that are left out for the same reason. */
 export interface LeftOutGroup {
-  /** Such as `2 changes up to commit 9fceb02d0a: taken back by an abort or an undo`. */
+  /** Such as `2 changes up to commit 9fceb02d0a: taken back by an abort, an undo or a later write`. */
   title: string
   /** The next step for a person. */
   advice: string
@@ -15,7 +15,7 @@ export interface LeftOutGroup {
 
 const reasons: Record<LeftOutItem['reason'], [text: string, advice: string]> = {
   'taken-back': [
-    'taken back by an abort or an undo',
+    'taken back by an abort, an undo or a later write',
     'Correct or revert the change in Git, or run the job with --overwrite.',
   ],
   replaced: [

@@ -30,7 +30,7 @@ const item = Type.Object({
   shared: Type.Optional(Type.Boolean({ description: 'Is `true` for the sharing of the collection, whether it starts or ends.' })),
   commit: Type.Optional(Type.String({ description: 'The start of the id of the commit whose job has had the change, which can come from an earlier commit. Absent if no job had to write the item.' })),
   reason: Type.Enum([...leftOutReasons], {
-    description: '`taken-back`: an abort or an undo has restored the earlier content. `replaced`: the item was changed outside Git. ' +
+    description: '`taken-back`: an abort, an undo or another write has restored the earlier content. `replaced`: the item was changed outside Git. ' +
       'The other values say why `apply --partial` could not write the change: a freeze, a change on both sides, a temporary value, a refused write, or a running rollout.',
   }),
 })

@@ -191,7 +191,7 @@ test('the first page', { skip: without('chromium') }, async (t) => {
       '1 change up to commit 1b2c3d4e5f: waiting for the end of a freeze',
       `${dev}/env/WORKERS`,
       'The next job after the freeze catches up.',
-      '2 changes up to commit 9fceb02d0a: taken back by an abort or an undo',
+      '2 changes up to commit 9fceb02d0a: taken back by an abort, an undo or a later write',
       `${production}/env/WORKERS`,
       `${production}/env/<b>NEW`,
       'Correct or revert the change in Git, or run the job with --overwrite.',

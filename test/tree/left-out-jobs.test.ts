@@ -45,7 +45,7 @@ t.test('lists an undone commit and reports it to a team, until Git reverts it', 
   t.strictSame(await leftOut(top), { ...agreement, items: names.map((name) => ({ ...name, commit: head(), reason: 'taken-back' })) })
   await waitFor(() => messages('left-out').length > 0, 'the message', 60)
   t.equal(messages('left-out')[0].summary, `Changes from Git are left out in ${team}\n` +
-    `3 changes up to commit ${head().slice(0, 10)}: taken back by an abort or an undo\n` +
+    `3 changes up to commit ${head().slice(0, 10)}: taken back by an abort, an undo or a later write\n` +
     `  ${top}/env/K, ${team}/env/NEW, ${team}/env/OLD\n  Correct or revert the change in Git, or run the job with --overwrite.`)
   t.notMatch((await run(t, ['history', top], settingsOf(admin))).stdout, 'Git', 'a pipe gets only the history')
   const command = `${process.execPath} ${program()} history ${team}`
@@ -61,13 +61,13 @@ t.test('lists an undone commit and reports it to a team, until Git reverts it', 
   t.strictSame([messages('left-out').length, messages('agreed')[0].summary], [1, `Git and the cluster agree again in ${team}`])
 })
 
-t.test('calls a key that rm has deleted replaced, and counts a value of put --for', async (t) => {
+t.test('lists a key that rm has deleted, and counts a value of put --for', async (t) => {
   const tenant = 'edited'
   await openJobs(t, tenant).job({ 'env.json': '{"A":1,"B":1}' })
   await run(t, ['rm', `${tenant}/env`, 'A'], settingsOf(admin))
   await run(t, ['put', `${tenant}/env`, 'B', '2', '--for', '1h'], settingsOf(admin))
   const { items, tenants } = await leftOut(tenant, '?summary=true')
-  t.strictSame(items.map(({ key, reason }: any) => [key, reason]), [['A', 'replaced']])
+  t.strictSame(items.map(({ key, reason }: any) => [key, reason]), [['A', 'taken-back']])
   t.strictSame(tenants, [
     { tenant, inGit: true, addedCount: 0, temporaryCount: 1, rollingCount: 0, otherCollections: [] },
   ])

@@ -90,17 +90,6 @@ t.test('counts further keys and temporary values, for a team only those that rea
   t.strictSame(await summaries(a), [], 'with a gap')
 })
 
-t.test('tells a key that was deleted by hand from one that an undo has deleted', async (t) => {
-  const [top, a, b] = await createTree()
-  const revision = await write({ ...env(a, 'NEW'), data: 1 })
-  await write({ ...env(b, 'NEW'), data: 1 })
-  const created: MarkEntry = [hashed(1), '', commit, revision - 1]
-  await mark(top, [[env(a, 'NEW'), created], [env(b, 'NEW'), created]])
-  await node.post(`/changes/${revision}/undo`, { message: 'Too early' }, admin)
-  await write({ type: 'delete', ...env(b, 'NEW') })
-  t.strictSame((await leftOut(top)).items.map(({ reason }: any) => reason), ['taken-back', 'replaced'])
-})
-
 t.test('prefers the nearest mark, and ignores what it says about other tenants', async (t) => {
   const [top, a, b] = await createTree()
   await mark(top, [[env(a, 'K'), undone], [env(b, 'K'), undone]])

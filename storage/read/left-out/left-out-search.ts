@@ -5,12 +5,11 @@ import { Slices } from '../../../lib/pacing/slices.ts'
 import { isWithin } from '../../../model/names.ts'
 import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
 import { idsOf, type CollectionRow, type TenantNode } from '../../rows/catalog.ts'
-import { headOf } from '../../rows/change.ts'
 import type { Proposals } from '../../rows/proposals.ts'
 import { isSourceOf, sourcesOf } from '../../rows/sources.ts'
 import type { StoredValue } from '../../../model/types.ts'
 import { readMark, readMarkedDescendants, readMarkVersion } from '../marks.ts'
-import { readPastChange, readPastValue } from '../past-values.ts'
+import { readPastValue } from '../past-values.ts'
 import { readValue } from '../values.ts'
 import { readRollingItems } from './rolling-items.ts'
 import {
@@ -243,21 +242,7 @@ export class LeftOutSearch {
     const [, replaced, , previousRevision = 0] = origin
     const isBack = isTakenBack(origin, current, revision) ||
       (replaced === null && await this.#pastHashOf(name, previousRevision) === current)
-    const isDeleted = isBack && content === undefined &&
-      await this.#isDeletedByHand(name, previousRevision)
-    return { ...item, reason: isBack && !isDeleted ? 'taken-back' : 'replaced' }
-  }
-
-  /** The undo of a person is an ordinary write, but it always has a message. */
-  async #isDeletedByHand ({ tenant, collection, key }: ItemName, since: number): Promise<boolean> {
-    const { catalog, store, revision } = this.#database
-    const row = catalog.tenantByName(tenant)?.collections.get(collection!)
-    if (row === undefined || key === undefined) return false
-    const change = await readPastChange(store, idsOf(row), key, revision)
-    this.#dataBytes += change?.bytes ?? 0
-    if (change?.scope.type !== 'delete' || change.revision <= since) return false
-    const { message, undoneProposal, automatic, expired, lease } = headOf(change.text)
-    return (message ?? undoneProposal ?? automatic ?? expired ?? lease) === undefined
+    return { ...item, reason: isBack ? 'taken-back' : 'replaced' }
   }
 
   /** A mark has no hash of a replaced secret. Returns null if the history lacks the value. */
