@@ -2,6 +2,7 @@ import type { ComponentChildren } from 'preact'
 import { numberText } from '../../../lib/amounts.ts'
 import { groupBy } from '../../../lib/group-by.ts'
 import { conditionOf, probeFailureOf, type Consumer } from '../../../model/consumer.ts'
+import { instanceLabel } from '../../../presentation/caught.ts'
 import type { ProposalSummary } from '../../../presentation/responses.ts'
 import { findService, type Service } from '../../api/services.ts'
 import { Details } from '../../parts/details.tsx'
@@ -96,7 +97,7 @@ function Program ({ failing, services }: { failing: Consumer[], services: Servic
           <span class='excerpt'>
             {condition === 'unready' ? probeFailureOf(first) : rejected?.reason}
           </span>
-          {instance !== '' && <span class='muted'>{instance}{others}</span>}
+          {instance !== '' && <span class='muted'>{instanceLabel(first)}{others}</span>}
         </span>
       </a>
     </li>
