@@ -104,7 +104,7 @@ test('the verdict on a write', { skip: without('chromium') }, async (t) => {
     await page.getByRole('region', { name: 'Instances' }).getByText('no debug log').waitFor()
     await page.getByRole('region', { name: 'Recent changes' }).getByText('false → true').waitFor()
     await page.getByRole('region', { name: 'Comparison' }).waitFor()
-    t.strictSame(await page.locator('.column a').allTextContents(), ['acme/shop', dev, 'acme/shop/staging', production])
+    t.strictSame(await page.locator('.column a').allTextContents(), ['acme/shop', 'dev', 'staging', 'production'])
   })
 
   await t.test('shows that the cluster has undone a last write', async (t) => {
