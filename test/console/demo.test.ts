@@ -32,8 +32,9 @@ t.test('takes back the typos that the demo suggests, and delivers the good value
   t.equal((await changewell('get', 'example/production/env', 'TIME_ZONE')).stdout, '"UTC"\n')
   const decision = page.getByRole('region', { name: 'Decision' })
   await decision.getByText('1 of 6 instances had the change').waitFor()
-  const account = /^Caught before it was stored.*-\d in example\/production\S* (rejected|crashed with) the change.*RangeError/s
-  t.match(await decision.innerText(), account)
+  const account = await decision.innerText()
+  t.match(account, /^Caught before it was stored/)
+  t.match(account, /-\d in example\/production\S* (rejected|crashed with) the change.*RangeError/s)
 
   const [, currencyPage = '', currency = ''] = /crashes nothing.*Open (\S+).*Replace EUR with (\S+)/s.exec(instructions)!
   await page.goto(currencyPage)
