@@ -80,7 +80,10 @@ async function npmMounts (): Promise<string[]> {
 /** Returns the name of the image in the cache. */
 async function build (name: string, dockerfile: string, context: string, options: string[]): Promise<string> {
   const tag = `changewell-${name}:${checkoutId}`
-  await buildah('build', '--layers', '--pull-never', '--format=docker', '--file', resolve(dockerfiles, dockerfile), '--tag', tag, ...options, context)
+  // A build can otherwise get only 1,024 open files, and npm needs more.
+  const files = (await runIsolated(['sh', '-c', 'ulimit -Hn'])).trim()
+  const settings = ['--layers', '--pull-never', '--format=docker', `--ulimit=nofile=${files}:${files}`]
+  await buildah('build', ...settings, '--file', resolve(dockerfiles, dockerfile), '--tag', tag, ...options, context)
   return tag
 }
 
