@@ -352,4 +352,12 @@ function firstOf (header: string | string[] | undefined): string | undefined {
   return Array.isArray(header) ? header[0] : header
 }
 
-export default fp(readRoutes, { name: 'api/read-changes', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'feed', 'moves', 'auth', 'metrics', 'fairness', 'consumers', 'trials'] })
+export default fp(readRoutes, {
+  name: 'api/read-changes',
+  fastify: '5.x',
+  encapsulate: true,
+  dependencies: [
+    'storage', 'raft', 'feed', 'moves', 'auth', 'metrics', 'fairness', 'consumers', 'trials',
+    'cors', 'problems', 'fast-path', 'tls',
+  ],
+})
