@@ -55,6 +55,15 @@ for (const [signal, what, pattern] of interruptions) {
   })
 }
 
+test('leaves nothing after SIGKILL while an instance has a temporary folder', async (t) => {
+  const programs = tempDir(t)
+  writeFileSync(join(programs, 'mkfifo'), '#!/bin/sh\nexec sleep 600\n', { mode: 0o755 })
+  const demo = startDemo(t, { PATH: `${programs}:${process.env.PATH}` })
+  await processOf(demo, /^sleep 600 $/)
+  demo.child.kill('SIGKILL')
+  await demo.checkNothingIsLeft()
+})
+
 test('leaves nothing when its terminal is closed', async (t) => {
   const demo = startDemo(t, {}, ['script', '--quiet', '--command', `exec ${process.execPath} ${program()} demo`, '/dev/null'])
   await demo.waitForOutput(/Ctrl-C/)

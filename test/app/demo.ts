@@ -22,7 +22,7 @@ export function startDemo (t: Test, settings: Record<string, string> = {}, comma
   const running = start(t, words.slice(1), variables, { program: [words[0]!], cwd: folder })
   function processes (): Map<number, string> {
     const ids = readdirSync('/proc').filter((name) => /^\d+$/.test(name))
-    const own = ids.filter((id) => readProc(`${id}/environ`).includes(`TMPDIR=${folder}\0`))
+    const own = ids.filter((id) => readProc(`${id}/environ`).includes(`TMPDIR=${folder}`))
     return new Map(own.map((id) => [Number(id), readProc(`${id}/cmdline`).replaceAll('\0', ' ')]))
   }
   async function checkNothingIsLeft (): Promise<void> {

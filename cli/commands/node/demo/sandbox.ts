@@ -49,12 +49,13 @@ export class Sandbox {
   start (name: string, args: string[], { settings, onLine }: CommandOptions): void {
     if (this.#isRemoved) return
     const watchdog = startWatchdog()
+    const folders = { HOME: this.#folder, XDG_CONFIG_HOME: this.#folder, TMPDIR: this.#folder }
     // The options of Node.js are not passed on, because --env-file would bring the settings back.
     const child = spawn(process.execPath, [process.argv[1]!, ...args], {
       cwd: this.#folder,
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
-      env: { ...withoutSettings(), HOME: this.#folder, XDG_CONFIG_HOME: this.#folder, ...settings },
+      env: { ...withoutSettings(), ...folders, ...settings },
     })
     watchdog.write(`${child.pid ?? ''}\n`)
     let log = ''
