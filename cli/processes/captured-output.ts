@@ -3,7 +3,7 @@ import { closeSync } from 'node:fs'
 import { Socket } from 'node:net'
 import type { Readable, Writable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { openPipe, type Pipe } from './open-pipe.ts'
+import { openPipe } from './open-pipe.ts'
 import { OutputTail } from './output-tail.ts'
 
 /** Time for the last output. A process that has left its session can keep the pipe open. */
@@ -12,20 +12,15 @@ const lastOutputMs = 1000
 /** Reads the standard error of one child process, and keeps its end. */
 export class CapturedOutput {
   readonly tail = new OutputTail()
-  readonly #pipe: Pipe | undefined
+  readonly #pipe = openPipe()
   readonly #copy: Writable | undefined
   #source: Socket | undefined
   #read = Promise.resolve(true)
   #isWriting = false
 
-  private constructor (pipe: Pipe | undefined, copy: Writable | undefined) {
-    this.#pipe = pipe
-    this.#copy = copy
-  }
-
   /** @param copy gets all bytes. If it is slow, the child process waits. */
-  static async open (copy?: Writable): Promise<CapturedOutput> {
-    return new CapturedOutput(await openPipe().catch(() => undefined), copy)
+  constructor (copy?: Writable) {
+    this.#copy = copy
   }
 
   /** The standard error for `spawn`. */

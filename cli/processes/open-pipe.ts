@@ -1,9 +1,7 @@
-import { execFile } from 'node:child_process'
-import { constants, openSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { execFileSync } from 'node:child_process'
+import { constants, mkdtempSync, openSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 
 /** Two file descriptors. */
 export interface Pipe {
@@ -13,16 +11,20 @@ export interface Pipe {
 
 /**
  * The pipes of Node.js are sockets, with which a script cannot open /dev/stdout or /dev/stderr on Linux.
+ * This function is synchronous, so that no signal handler can end the process before the folder is deleted.
  *
- * @throws if there is no writable folder for temporary files
+ * @returns undefined if there is no writable folder for temporary files, or no `mkfifo`
  */
-export async function openPipe (): Promise<Pipe> {
-  const folder = await mkdtemp(join(tmpdir(), 'changewell-'))
+export function openPipe (): Pipe | undefined {
+  let folder: string | undefined
   try {
+    folder = mkdtempSync(join(tmpdir(), 'changewell-'))
     const path = join(folder, 'output')
-    await promisify(execFile)('mkfifo', [path])
+    execFileSync('mkfifo', [path], { stdio: 'ignore' })
     return { reader: openSync(path, constants.O_RDONLY | constants.O_NONBLOCK), writer: openSync(path, 'w') }
+  } catch {
+    return undefined
   } finally {
-    await rm(folder, { recursive: true, force: true })
+    if (folder !== undefined) rmSync(folder, { recursive: true, force: true })
   }
 }

@@ -18,8 +18,8 @@ const relayScript = 'cat; exec cat > /dev/null'
  * Starts a process that passes the output of a script to a function. A service that the script starts inherits this
  * output. The relay does not keep this process running, and then discards the output, so the service gets no SIGPIPE.
  */
-export async function startOutputRelay (onOutput: (text: string) => void): Promise<OutputRelay> {
-  const pipe = await openPipe().catch(() => undefined)
+export function startOutputRelay (onOutput: (text: string) => void): OutputRelay {
+  const pipe = openPipe()
   const relay = spawn('/bin/sh', ['-c', relayScript], { cwd: '/', detached: true, stdio: [pipe?.reader ?? 'pipe', 'pipe', 'ignore'] })
   const output = relay.stdout as Socket
   const closed = new Promise<void>((resolve) => output.on('close', () => resolve()))

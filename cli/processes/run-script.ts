@@ -61,8 +61,7 @@ export async function runScript (script: string, options: ScriptOptions): Promis
     stopping ??= Promise.resolve(tree?.end(graceMs, signal)).then(onStop).then(() => exitWith(signal))
   }
   for (const signal of stopSignals) process.on(signal, stop)
-  const relay = onOutput === undefined ? undefined : await startOutputRelay(onOutput)
-  if (stopping !== undefined) await stopping
+  const relay = onOutput === undefined ? undefined : startOutputRelay(onOutput)
 
   const watchdog = startWatchdog()
   const output = relay?.input ?? 'inherit'

@@ -1,8 +1,9 @@
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { containing, matches } from '../support/matches.ts'
 import { project } from '../support/project.ts'
+import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { production, Site } from './setup.ts'
 
@@ -34,6 +35,26 @@ t.test('a script of sync can open /dev/stderr, and runs without a folder for tem
   matches(t, await site.run([...words, 'echo wrong > /dev/stderr; exit 3']), { code: 1, stderr: containing('(exit code 3): wrong') })
   matches(t, await site.run([...words, 'echo wrong; exit 3'], { TMPDIR: '/no/such/folder' }), { code: 1, stderr: containing('(exit code 3): wrong') })
 })
+
+const pipes = [
+  { owner: 'a script of sync', number: 1, words: ['sync', config, join(site.folder, 'stopped.json'), '--exec', 'sleep 600'] },
+  { owner: 'a probe of run', number: 2, words: ['run', config, '--report-output', '--ready-exec', 'true', '--', 'sleep', '600'] },
+]
+
+for (const { owner, number, words } of pipes) {
+  t.test(`SIGTERM leaves no temporary folder while the pipe for ${owner} is created`, async (t) => {
+    const [programs, TMPDIR] = [tempDir(t), tempDir(t)]
+    const calls = join(programs, 'calls')
+    writeFileSync(join(programs, 'mkfifo'), `#!/bin/sh
+      printf x >> ${calls}
+      if [ $(wc -c < ${calls}) = ${number} ]; then kill -TERM $PPID; sleep 2; fi
+      PATH=\${PATH#*:}
+      exec mkfifo "$1"`, { mode: 0o755 })
+    await site.run(words, { TMPDIR, PATH: `${programs}:${process.env.PATH}` })
+    t.equal(readFileSync(calls, 'utf8').length, number, 'has got the signal')
+    t.strictSame(readdirSync(TMPDIR), [])
+  })
+}
 
 t.test('a script of watch can open /dev/stdin, and gets the exact change', async (t) => {
   const position = join(site.folder, 'position')

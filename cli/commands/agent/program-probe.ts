@@ -89,7 +89,7 @@ export class ProgramProbe {
 
   async #runScript (script: string, signal: AbortSignal): Promise<string | null> {
     const { quote } = this.#hooks
-    const output = quote && await CapturedOutput.open()
+    const output = quote && new CapturedOutput()
     const failure = await runProbeScript(script, { env: environmentWith(this.#variables), signal, output })
     if (failure === null) return null
     const text = output === undefined ? '' : quote!(output.tail)

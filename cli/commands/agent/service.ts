@@ -105,7 +105,7 @@ export class Service {
   async start (values: OpenedValues): Promise<void> {
     this.#followsReady = this.#probe?.wasReady === true
     this.#secrets = secretsOf(values)
-    this.#output = this.#options.reportOutput && await CapturedOutput.open(stderr)
+    this.#output = this.#options.reportOutput && new CapturedOutput(stderr)
     const options = { sharesTerminal: true, errorOutput: this.#output }
     this.#program = await Program.start(this.#words, environmentWith(values.opened), options)
     this.stops.follow(this.#program)
