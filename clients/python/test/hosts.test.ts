@@ -23,6 +23,8 @@ const uwsgi = 'uwsgi --http-socket=127.0.0.1:$PORT --module=web --master --proce
 const hosts: Record<string, [string, number]> = {
   'gunicorn with gevent, patched before --preload': [`${gunicorn} -k gevent --preload patched`, 3],
   'gunicorn with gevent, patched after --preload': [`${gunicorn} -k gevent --preload web`, 3],
+  'gunicorn with threads': [`${gunicorn} -k gthread --threads=2 --preload web`, 3],
+  'uWSGI with lazy-apps': [`${uwsgi} --lazy-apps`, 2],
   'uWSGI with fork hooks': [`${uwsgi} --py-call-uwsgi-fork-hooks`, 2],
   Celery: ['celery -A tasks worker --concurrency=2 --max-tasks-per-child=4', 3],
   'pools of multiprocessing': ['python -m pools fork', 1],
