@@ -90,6 +90,21 @@ t.test('counts further keys and temporary values, for a team only those that rea
   t.strictSame(await summaries(a), [], 'with a gap')
 })
 
+t.test('reports a gap instead of counts when the further keys exceed 64 MiB', async (t) => {
+  const [top] = await createTree()
+  await mark(top, [[{ tenant: top }, [hashOf(present)]], [{ tenant: top, collection: 'env' }, [hashOf(present)]],
+    [env(top, 'K'), [hashed(1)]]])
+  const data = 'x'.repeat(1_000_000)
+  const summary = () => leftOut(top, '?descendants=false&summary=true')
+  for (let at = 0; at < 67; at++) await write({ ...env(top, `LARGE${at}`), data })
+  const below = await summary()
+  t.strictSame([below.tenants[0].addedCount, below.gaps], [67, []])
+
+  await write({ ...env(top, 'LAST'), data })
+  const gaps = ['The marks or the values are too large to compare them all.']
+  t.strictSame(await summary(), { ...agreement, tenants: [], countedKeys: [], gaps })
+})
+
 t.test('prefers the nearest mark, and ignores what it says about other tenants', async (t) => {
   const [top, a, b] = await createTree()
   await mark(top, [[env(a, 'K'), undone], [env(b, 'K'), undone]])
