@@ -10,6 +10,9 @@ const pemPattern = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
 /** Matches the first and the last line of a PEM certificate, including labels such as `X509 CERTIFICATE`. */
 const delimiter = /-----(?:BEGIN|END)[A-Z0-9 ]* CERTIFICATE-----/
 
+/** Node.js has one text for all names that it cannot decode, such as `othername:<unsupported>`. */
+const unreadableName = /^[^:]+:(<.*>)?$/
+
 /**
  * Parses the certificates of a PEM text, in order.
  *
@@ -65,9 +68,28 @@ export function chainEnds ([own, ...issuers]: readonly X509Certificate[]): X509C
     other !== certificate && certificate.issuer === other.subject && certificate.verify(other.publicKey))))
 }
 
-/** Returns the subject on one line: `CN=web, O=Example`. */
-export function subjectOf ({ subject }: X509Certificate): string {
-  return subject.split('\n').join(', ')
+/**
+ * Names a certificate in logs, metrics and messages. Returns the subject on one line: `CN=web, O=Example`. An
+ * alternative name or the serial number replaces an empty subject (RFC 5280, section 4.1.2.6).
+ */
+export function subjectOf (certificate: X509Certificate): string {
+  // Despite its type, an empty subject is undefined.
+  const { subject = '' } = certificate
+  if (subject !== '') return subject.split('\n').join(', ')
+  return mainAltNameOf(certificate) ?? `serial number ${certificate.serialNumber}`
+}
+
+/** Returns the name of a client for rules and as an author, or null if its certificate has none. */
+export function identityOf (certificate: X509Certificate): string | null {
+  const { subject = '' } = certificate
+  if (subject === '') return mainAltNameOf(certificate)
+  return commonNameOf(certificate) ?? altNamesOf(certificate)[0] ?? null
+}
+
+/** Prefers the SPIFFE ID, because many workloads can share the host names before it. */
+function mainAltNameOf (certificate: X509Certificate): string | null {
+  const names = altNamesOf(certificate).filter((name) => !unreadableName.test(name))
+  return names.find((name) => name.startsWith('URI:spiffe://')) ?? names[0] ?? null
 }
 
 /** Returns the common name, or null if the subject has no common name or several. */

@@ -1,15 +1,16 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { TLSSocket } from 'node:tls'
 import { Problem } from '../../model/problem.ts'
-import { altNamesOf, commonNameOf, subjectOf } from './certificates.ts'
+import { identityOf, subjectOf } from './certificates.ts'
 
 /** The verified certificate of a client. */
 export interface ClientCertificate {
-  /** On one line: `CN=web, O=Example`. */
+  /** For logs and messages: `CN=web, O=Example`. */
   subject: string
-  commonName: string | null
-  /** With their types: `DNS:web.example`. */
-  altNames: string[]
+  /** For rules: `web` or `DNS:web.example`. Null if the certificate has no name. */
+  identity: string | null
+  /** Milliseconds since 1970. */
+  expiresAt: number
 }
 
 /**
@@ -66,8 +67,8 @@ function readCertificate (socket: unknown): HandshakeResult {
   return {
     certificate: {
       subject: subjectOf(x509),
-      commonName: commonNameOf(x509),
-      altNames: altNamesOf(x509),
+      identity: identityOf(x509),
+      expiresAt: Date.parse(x509.validTo),
     },
     fault: null,
   }

@@ -1,9 +1,7 @@
-import type { TLSSocket } from 'node:tls'
 import type { FastifyRequest } from 'fastify'
 import { loginPrefix, secretPrefix, tokenIdentity } from '../../../model/access.ts'
 import { Problem } from '../../../model/problem.ts'
 import { authorizationOf } from '../../http/feed-cookie.ts'
-import type { ClientCertificate } from '../../tls/client-certificate.ts'
 import { clientNetwork, FailureLimiter } from '../credentials/failure-limiter.ts'
 import { readLoginToken } from '../credentials/login-token.ts'
 import { Passwords, type Hashes } from '../files/password-file.ts'
@@ -71,9 +69,9 @@ export class Authenticator {
     if (authorization === undefined || this.schemes.length === 0) {
       const { clientCertificate } = request
       if (clientCertificate === null) return anonymous
-      const identity = certificateIdentity(clientCertificate)
-      if (identity === null) return { kind: 'anonymous', identity, certificate: clientCertificate.subject }
-      return { kind: 'certificate', identity, validUntil: () => Date.parse((request.raw.socket as TLSSocket).getPeerCertificate()?.valid_to) || 0 }
+      const { identity, subject, expiresAt } = clientCertificate
+      if (identity === null) return { kind: 'anonymous', identity, certificate: subject }
+      return { kind: 'certificate', identity, validUntil: () => expiresAt }
     }
     const [, scheme = '', credentials = ''] = /^([A-Za-z]+) +(\S+) *$/.exec(authorization) ?? []
     const address = clientNetwork(request.ip)
@@ -192,9 +190,4 @@ export class Authenticator {
   #unauthenticated (reason: string): Problem {
     return new Problem('UNAUTHENTICATED', { reason, schemes: this.schemes })
   }
-}
-
-/** Returns the common name of a certificate, or its first alternative name. */
-function certificateIdentity ({ commonName, altNames }: ClientCertificate): string | null {
-  return commonName ?? altNames[0] ?? null
 }
