@@ -12,7 +12,7 @@ import type { Operation, CommandDraft, WriteDraft } from './types.ts'
 export const firstClusterVersion = 1
 
 /** The highest version that this release can apply. */
-export const supportedClusterVersion = 5
+export const supportedClusterVersion = 6
 
 /** Returns the lowest cluster version at which all members can apply a command. */
 function versionFor (draft: CommandDraft): number {

@@ -51,9 +51,10 @@ function assertCompatible (t: Test, objects: KubernetesObject[], before: Kuberne
   const normalize = (list: KubernetesObject[]): string => JSON.stringify(list, withoutNewAlerts)
     .replace(/(changewell[:-]|version":")\d+\.\d+\.\d+/g, '$1')
     .replaceAll('"httpHeaders":[{"name":"Changewell-Fallback","value":"true"}],', '')
+  const isBindingJob = ({ kind, metadata }: KubernetesObject): boolean => kind === 'Job' && metadata.name.includes('-backup-bind-')
   const expected = normalize(before)
     .replace(/(_HOST","value":)"0\.0\.0\.0"/g, '$1"::"')
     .replace(/("fsGroupChangePolicy":)"OnRootMismatch"/g, '$1"Always"')
-  const isBindingJob = ({ kind, metadata }: KubernetesObject): boolean => kind === 'Job' && metadata.name.includes('-backup-bind-')
-  t.strictSame(JSON.parse(normalize(objects.filter((object) => !isBindingJob(object)))), JSON.parse(expected))
+  const compared = before.some(isBindingJob) ? objects : objects.filter((object) => !isBindingJob(object))
+  t.strictSame(JSON.parse(normalize(compared)), JSON.parse(expected))
 }

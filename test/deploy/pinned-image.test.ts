@@ -1,6 +1,6 @@
 import { test } from 'tap'
 import { environmentOf, ofKind, template } from './objects.ts'
-import { version1Build, version2Build, version3Build, version4Build } from '../prepare/releases.ts'
+import { previousBuild, version1Build, version2Build, version3Build, version4Build } from '../prepare/releases.ts'
 import { freePort } from '../support/free-port.ts'
 import { startNodeProcess } from '../support/node-process.ts'
 import { programIn } from '../support/release.ts'
@@ -9,7 +9,9 @@ import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
 
 const skip = without('helm')
-const builds = { '0.1.0': version1Build, '0.2.0': version2Build, '0.3.0': version3Build, '0.4.0': version4Build }
+const builds = {
+  '0.1.0': version1Build, '0.2.0': version2Build, '0.3.0': version3Build, '0.4.0': version4Build, '0.5.0': previousBuild,
+}
 
 function containerWith (tag: string): any {
   const [set] = ofKind(template(['changewell', '--set', `tls.peers.enabled=false,image.tag=${tag}`]), 'StatefulSet')

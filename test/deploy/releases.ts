@@ -5,7 +5,7 @@ import { skipOutsideCi } from '../support/requirements.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
 /** Commits of the releases whose values files and kustomizations must keep working. */
-export const releases = ['856cbe0', 'fb3517e7', '0361dce1', '9dd6d10d', 'b10df2c8']
+export const releases = ['856cbe0', 'fb3517e7', '0361dce1', '9dd6d10d', 'b10df2c8', 'd57ea13b']
 
 const hasHistory = releases.every((commit) => spawnSync('git', ['cat-file', '-e', commit], { cwd: project }).status === 0)
 

@@ -53,6 +53,7 @@ t.test(`creates ${name}`, { timeout: 600_000 }, async (t) => {
   await send('POST', '/tenants/pay/collections', { name: 'env' })
   await send('PUT', '/tenants/pay/protection', { stages: [{ ring: '50%', seconds: 3600 }], exempt: ['switches'] })
   await send('PUT', '/tenants/pay/marks/git', { ifVersion: 0, parts: ['Z2l0'] })
+  await send('PUT', '/tenants/acme/marks/git', { ifVersion: 0, parts: ['Z2l0'] })
   // The changes so far are in the database. The later changes are only in the Raft log.
   await node.kill('SIGTERM')
   node = await start()
@@ -62,6 +63,7 @@ t.test(`creates ${name}`, { timeout: 600_000 }, async (t) => {
   await send('PUT', '/cluster/settings', { heartbeatMs: 120 })
   await send('PUT', '/tenants/pay%2Ffrozen/freeze', { reason: 'Incident 212' })
   await send('PUT', '/tenants/pay/marks/folder', { ifVersion: 0, parts: ['Zm9sZGVy'] })
+  await send('DELETE', '/tenants/acme/marks/git')
   const replicas = await Promise.all(['a', 'b'].map((instance) => (
     openReplica({ url: node.url, tenant: 'pay', consumer: { name: 'checkout', instance } }))))
   t.teardown(() => Promise.all(replicas.map((replica) => replica.close())))

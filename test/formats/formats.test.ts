@@ -66,6 +66,7 @@ async function checkGuards (t: Test, node: TestNode): Promise<void> {
   matches(t, (await node.post('/tenants', { name: 'pay/frozen/new' })).body, { code: 'TENANT_FROZEN' })
   matches(t, (await node.get('/tenants/pay/marks/git')).body, { version: 1, content: 'Z2l0' })
   matches(t, (await node.get('/tenants/pay/marks/folder')).body, { version: 1, content: 'Zm9sZGVy' })
+  matches(t, (await node.get('/tenants/acme/marks/git')).body, { version: 0 }, 'a deleted mark stays deleted')
   matches(t, (await node.get('/rollouts/1')).body, { stages: [{ ring: '50%', source: 'protection' }] })
 }
 

@@ -9,7 +9,7 @@ import { project } from './project.ts'
 import { skipOutsideCi } from './requirements.ts'
 
 /** The commit of the newest release. A cluster of this release must upgrade node by node. */
-export const previousRelease = 'b10df2c8'
+export const previousRelease = 'd57ea13b'
 
 /** The oldest release that has client libraries and upgrades node by node. It supports only cluster version 1. */
 export const firstRollingRelease = 'fb3517e7'

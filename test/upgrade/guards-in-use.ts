@@ -6,14 +6,27 @@ import type { ApiResponse, Cluster, ClusterNode } from '../support/cluster/clust
 import { matches } from '../support/matches.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { send } from './features-in-use.ts'
+import { startPausedRollout } from './paused-rollout.ts'
 import type { Work } from './rolling-upgrade.ts'
 
 const stages = [{ ring: '50%', seconds: 3600 }]
 const markPath = '/tenants/pay/marks/git'
 const keyOf = (tenant: string): string => `/tenants/${tenant}/collections/env/keys/MODE`
 
+export async function useGuardsAndRollout (t: Test, cluster: Cluster): Promise<Work> {
+  const rollout = await startPausedRollout(t, cluster)
+  const guards = await useGuards(t, cluster)
+  return {
+    check: guards.check,
+    async complete () {
+      await rollout.complete()
+      await guards.complete()
+    },
+  }
+}
+
 /** Creates a protection with a running trial, a freeze, a mark and roster files. Needs cluster version 4. */
-export async function useGuards (t: Test, cluster: Cluster): Promise<Required<Work>> {
+async function useGuards (t: Test, cluster: Cluster): Promise<Required<Work>> {
   const first = cluster.nodes[0]!
   for (const tenant of ['pay', 'books']) {
     await send(first, 'POST', '/tenants', { name: tenant })

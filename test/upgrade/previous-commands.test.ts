@@ -5,7 +5,7 @@ import { checkLogin, compareOutput } from './commands.ts'
 
 const { folder: release, missing: skip } = previousBuild
 const old = programIn(release)
-const from = 4
+const from = 5
 
 t.test('logs in with a password across the releases', { skip }, (t) => checkLogin(t, old))
 
