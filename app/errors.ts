@@ -775,7 +775,7 @@ export const errors: ErrorTable = {
   NO_LEADER: {
     status: 503,
     title: 'No leader available',
-    detail: ({ reason }) => `No leader is available: ${sentence(reason)} Retry shortly. Feeds and reads with consistency=local still work.`,
+    detail: ({ reason }) => `No leader is available: ${sentence(reason)} Retry shortly. Pages of the feed and reads with consistency=local still work.`,
     headers: () => retryAfter(1),
     example: { reason: 'only 1 of 3 voters are reachable and 2 are required' },
   },
@@ -853,6 +853,13 @@ export const errors: ErrorTable = {
     detail: ({ reason }) => `This node is not accepting requests: ${sentence(reason)} Use another node.`,
     headers: ({ retryAfterSeconds = 5 }) => retryAfter(retryAfterSeconds),
     example: { reason: 'the node is shutting down' },
+  },
+  NODE_STALE: {
+    status: 503,
+    title: 'Stale node',
+    detail: ({ reason }) => `This node may lack the newest changes: ${sentence(reason)} Keep your data, and continue on another node. Pages of the feed and reads with consistency=local still work.`,
+    headers: () => retryAfter(1),
+    example: { reason: 'the disk does not respond' },
   },
   NOT_READY: {
     status: 503,

@@ -11,6 +11,7 @@ import discovery from '../plugins/discovery/index.ts'
 import expiry from '../plugins/expiry/index.ts'
 import feed from '../plugins/feed/index.ts'
 import minRevision from '../plugins/feed/min-revision.ts'
+import feedHealth from '../plugins/feed/health/index.ts'
 import moves from '../plugins/feed/moves/index.ts'
 import caching from '../plugins/http/caching.ts'
 import cors from '../plugins/http/cors/index.ts'
@@ -91,6 +92,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     await app.register(feed)
     await app.register(minRevision)
     await app.register(moves)
+    await app.register(feedHealth)
     await app.register(consumers)
     await app.register(expiry)
     await app.register(nodeMetrics, { version })

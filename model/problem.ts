@@ -186,6 +186,7 @@ export interface Problems {
   REVISION_TIMEOUT: { wanted: number, revision: number, timeoutSeconds: number }
   OVERLOADED: { delayMs: number, limitMs: number }
   DRAINING: { reason: string, retryAfterSeconds?: number }
+  NODE_STALE: { reason: string }
   NOT_READY: { reason: string }
   OUTCOME_UNKNOWN: { reason: string, receipt?: string }
   CLOCK_JUMP: { now: string, newest: string, daysMax: number }

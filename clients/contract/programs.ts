@@ -5,7 +5,7 @@ import { start } from '../../test/app/command.ts'
 import { tempDir } from '../../test/support/temp-dir.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
 import { Adapter } from './adapter.ts'
-import { languages } from './languages.ts'
+import { languages, type Language } from './languages.ts'
 import type { Replica } from './replica.ts'
 
 /** A program that follows the key `COLOUR` in the collection `c` of the tenant `t`. */
@@ -18,16 +18,17 @@ export interface Program {
 }
 
 /** Starts a program for each library, and `run` and `sync`, so that they can share one cluster. None has a copy. */
-export async function startPrograms (t: Test, url: string): Promise<Program[]> {
+export async function startPrograms (t: Test, url: string, more: Language[] = []): Promise<Program[]> {
   const folder = tempDir(t)
   const [file, settings] = [join(folder, 'c.json'), { CHANGEWELL_URL: url, HOME: folder }]
   const sync = start(t, ['sync', 't/c', file, '--cache', join(folder, 'sync')], settings).output
   // This program ends with the pipe of its output, because the test kills only `run`.
   const run = start(t, ['run', 't/c', '--', 'sh', '-c', 'while echo $COLOUR; do sleep 0.2; done'], settings)
   t.teardown(() => { run.child.stdout!.destroy() })
-  const libraries = languages.filter(({ missing }) => missing === false).map(async (language): Promise<Program> => {
+  const usable = [...languages, ...more].filter(({ missing }) => missing === false)
+  const libraries = usable.map(async (language): Promise<Program> => {
     const adapter = Adapter.start(t, language)
-    const replica = await adapter.open(t, { urls: [url], tenant: 't', folder: tempDir(t) })
+    const replica = await adapter.open(t, { urls: url.split(','), tenant: 't', folder: tempDir(t) })
     const has: Program['has'] = async (colour) => (await replica.call('get', { collection: 'c', key: 'COLOUR' })).value === colour
     return { name: language.name, replica, log: () => adapter.log, has }
   })

@@ -10,7 +10,7 @@ import { bytesOf } from './values.ts'
 
 /** Responds with a key, the keys below a prefix, or their names. */
 export async function getKeys (reader: Reader, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {
-  const { database, raft } = request.server
+  const { database, raft, feedHealth } = request.server
   const tenant = tenantNameOf(request, 'read')
   const query = await resolvedQueryOf(reader, request, tenant)
   const { path, keys, recurse, raw } = query
@@ -20,7 +20,7 @@ export async function getKeys (reader: Reader, request: FastifyRequest, reply: F
     // A client that comes from another node keeps its index.
     'x-consul-index': Math.max(index, Math.min(query.index, indexMax)),
     'x-consul-knownleader': String(raft.status.leader !== null),
-    'x-consul-lastcontact': 0,
+    'x-consul-lastcontact': query.stale ? Math.round(feedHealth.unreadyMs) : 0,
   })
   if (items.length === 0 && !(keys && path === '')) return reply.code(404).send()
   if (keys) return reply.send(items.map((item) => item.path))
@@ -44,18 +44,20 @@ async function resolvedQueryOf (reader: Reader, request: FastifyRequest, tenant:
 
 /** Waits until the index of the keys exceeds the index in the query, or until the timeout. */
 async function readBlocking (reader: Reader, tenant: string, query: Query, reply: FastifyReply): Promise<Listing> {
-  const { request, server: { database, raft, feed, access } } = reply
+  const { request, server: { database, raft, feed, feedHealth, access } } = reply
   const selection = selectionOf(query)
   const deadline = performance.now() + query.waitSeconds * 1000
   // A node that is catching up may lack keys that have existed for a long time.
   const isBehind = query.index > database.revision || (raft.status.leader !== null && raft.notReadyReason !== null)
   if (!query.stale || isBehind) await raft.readBarrier()
 
+  const wasStale = feedHealth.staleReason !== null
+  const hasBecomeStale = (): boolean => !wasStale && feedHealth.staleReason !== null
   let awaited = query.index
   /** The keys have not changed since the last read, up to this revision. */
   let checked = -1
   const secondsLeft = (): number => (deadline - performance.now()) / 1000
-  while (query.index > 0 && secondsLeft() > 0 && !feed.waiters.isOver(reply)) {
+  while (query.index > 0 && secondsLeft() > 0 && !feed.waiters.isOver(reply) && !hasBecomeStale()) {
     assertPermitted()
     const scope = new Scope(database, tenant, selection)
     // The wait starts before the read, so that it misses no change.
@@ -65,7 +67,7 @@ async function readBlocking (reader: Reader, tenant: string, query: Query, reply
     checked = await changed
   }
   // A node that has lost its leader must not confirm that nothing has changed.
-  if (secondsLeft() <= 0 && !query.stale) await raft.readBarrier()
+  if ((secondsLeft() <= 0 || hasBecomeStale()) && !query.stale) await raft.readBarrier()
   return read()
 
   function assertPermitted (): void {

@@ -63,5 +63,5 @@ function foreignPage (request: FastifyRequest): Problem | undefined {
 }
 
 export default fp(consul, {
-  name: 'consul', fastify: '5.x', encapsulate: true, dependencies: ['auth', 'cors', 'feed', 'problems', 'raft', 'storage', 'writes', 'fairness'],
+  name: 'consul', fastify: '5.x', encapsulate: true, dependencies: ['auth', 'cors', 'feed', 'feed-health', 'problems', 'raft', 'storage', 'writes', 'fairness'],
 })

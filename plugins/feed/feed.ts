@@ -38,7 +38,7 @@ export class Feed {
   readonly tail: Tail
   readonly waiters: Waiters
   /** Number of closed streams by reason. */
-  readonly ended: Record<EndReason, number> = { client: 0, stalled: 0, shutdown: 0, problem: 0 }
+  readonly ended: Record<EndReason, number> = { client: 0, stalled: 0, shutdown: 0, problem: 0, unhealthy: 0 }
   /** Number of open streams with which readers catch up. */
   finiteStreams = 0
   /** Number of open streams that are WebSockets. */

@@ -7,19 +7,21 @@ export interface PageParts {
   lastRevision: number
   atStart: boolean
   atEnd: boolean
+  staleReason: string | null
 }
 
 const opening = Buffer.from('{"changes":[')
 const comma = Buffer.from(',')
 
 /** Renders a page. Copies the stored JSON of the changes without parsing it. */
-export function renderPage ({ changes, lastRevision, atStart, atEnd }: PageParts): Buffer {
+export function renderPage ({ changes, lastRevision, atStart, atEnd, staleReason }: PageParts): Buffer {
   const parts: Buffer[] = [opening]
   changes.forEach(({ text }, at) => {
     if (at > 0) parts.push(comma)
     parts.push(text)
   })
-  parts.push(Buffer.from(`],"lastRevision":${lastRevision},"atStart":${atStart},"atEnd":${atEnd}}`))
+  const stale = staleReason === null ? '' : `,"stale":${JSON.stringify(staleReason)}`
+  parts.push(Buffer.from(`],"lastRevision":${lastRevision},"atStart":${atStart},"atEnd":${atEnd}${stale}}`))
   return Buffer.concat(parts)
 }
 

@@ -28,6 +28,8 @@ export interface StreamOptions extends Reader {
   isFinite: boolean
   /** True if the reader moves to another node on request. */
   canMove: boolean
+  /** Ends the stream after the changes that the node has. */
+  refusal?: Problem | undefined
   /** Returns the addresses of the members. The list is the same object until they change. */
   members: () => readonly string[] | undefined
   bufferBytesMax: number
@@ -39,7 +41,7 @@ export interface StreamOptions extends Reader {
   renderProblem: (problem: Problem, framing: Framing) => Buffer
 }
 
-export type EndReason = 'client' | 'stalled' | 'shutdown' | 'problem'
+export type EndReason = 'client' | 'stalled' | 'shutdown' | 'problem' | 'unhealthy'
 
 /** Maximum size of the chunks from disk. They can be larger, because each read from disk also has a fixed cost. */
 const diskChunkBytesMax = 256 * 1024
@@ -126,9 +128,15 @@ export class FeedStream {
     this.end('shutdown')
   }
 
+  /** Like `shutDown`, but reports why the reader must use another node. */
+  giveUp (problem: Problem): void {
+    this.pump()
+    this.end('unhealthy', problem)
+  }
+
   /** Sends new changes until the buffer is full. Call this function when there may be new changes. */
   pump (shared?: ChunkCache): void {
-    const { tail, source, trial, group } = this.#options
+    const { tail, source, trial, group, refusal } = this.#options
     this.skip(group.lastRevision, tail.lastRevision)
     if (this.#isReady() && trial?.isDue() === true) return void this.#sendTrial(trial)
     while (this.#isReady() && this.#cursor < tail.lastRevision) {
@@ -149,6 +157,7 @@ export class FeedStream {
     if (problem !== null) this.end('problem', problem)
     else if (!this.#isEndReported || this.#hasAdvice()) this.#sendProgress()
     if (this.#isReady() && trial?.isDue() === true) void this.#sendTrial(trial)
+    if (refusal !== undefined && this.#isReady()) this.end('unhealthy', refusal)
   }
 
   /**
@@ -156,7 +165,10 @@ export class FeedStream {
    * resumes at this position and not at the last matching change.
    */
   sendHeartbeat (): void {
-    this.skip(this.#options.group.lastRevision, this.#options.tail.lastRevision)
+    const { group, tail, refusal } = this.#options
+    // The stream may wait for a disk that hangs. Without heartbeats, its reader gives up.
+    if (refusal !== undefined) return
+    this.skip(group.lastRevision, tail.lastRevision)
     if (!this.#isWritten && !this.#isBlocked) this.#sendProgress()
   }
 
@@ -180,7 +192,7 @@ export class FeedStream {
     const { response } = outlet
     if (problem !== undefined) outlet.write(renderProblem(problem, framing))
     if (reason === 'stalled' || this.#isBlocked) response.destroy()
-    else outlet.end(reason === 'shutdown')
+    else outlet.end(reason === 'shutdown' || reason === 'unhealthy')
     if (response.closed) return
     const grace = setTimeout(() => response.destroy(), endGraceMs).unref()
     response.once('close', () => clearTimeout(grace))

@@ -51,6 +51,11 @@ class Readiness {
     return this.#isStopping ? 'the node is shutting down' : this.#drainCheck() ?? this.#draining
   }
 
+  /** True between `drain` and `undrain`. */
+  get isDrainedByOperator (): boolean {
+    return this.#draining !== null
+  }
+
   /** Makes load balancers stop sending requests. The node serves the requests that still arrive. */
   drain (reason: string): void {
     this.#draining = reason

@@ -129,6 +129,7 @@ export const changePage = Type.Object({
   lastRevision: Type.Integer({ description: 'Last revision that this page covers. Pass it as `since` to get the next page.' }),
   atStart: Type.Boolean({ description: 'True if no older changes exist before this page.' }),
   atEnd: Type.Boolean({ description: 'True if the page includes the newest change.' }),
+  stale: Type.Optional(Type.String({ description: 'Why this node may lack newer changes. Absent while it follows its cluster.' })),
 }, { examples: [{ changes: [exampleChange], lastRevision: 1042, atStart: false, atEnd: true }] })
 
 export const written = Type.Object({ revision, timestamp }, { examples: [{ revision: 1043, timestamp: exampleTime }] })

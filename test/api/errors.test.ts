@@ -518,6 +518,7 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
     await client.put('/health', { up: false })
     return client.get('/readyz')
   },
+  NODE_STALE: async (t) => (await startNode(t, { join: '127.0.0.1:1' })).get('/changes?block=30'),
   NOT_READY: () => diskFull.get('/readyz'),
   STORAGE_FAILED: failStorage,
   async INTERNAL (t) {

@@ -99,7 +99,7 @@ const long = {
   'test/fairness': ['limits'],
   'test/feeds': [
     'concurrent', 'copies', 'cut', 'deleted-tenant', 'history', 'limits', 'many', 'moves', 'progress', 'restore',
-    'shutdown', 'tenant-limits', 'trimmed-tenant',
+    'shutdown', 'stale-node', 'tenant-limits', 'trimmed-tenant',
   ],
   'test/inheritance': ['rings'],
   'test/json': ['patch'],
@@ -143,7 +143,7 @@ const overflow = {
   'test/discovery': ['joining'],
   'test/expiry': ['faults'],
   'test/fairness': ['greedy'],
-  'test/feeds': ['slow'],
+  'test/feeds': ['slow', 'stale-verdict'],
   'test/fuzz': ['inject', 'sockets'],
   'test/raft': ['cluster-clock'],
   'test/schemas': ['commands'],

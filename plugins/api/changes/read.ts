@@ -17,6 +17,7 @@ import type { View } from '../../auth/visibility/feed-view.ts'
 import { confirmInherit, inheritHeader } from '../inherit.ts'
 import { openOutlet } from './open-outlet.ts'
 import { deletedProblem, effectiveQueryOf, filterOf, framingOfRequest, prefersUntilEnd, sinceOf, waitSecondsOf, type FilterQuery } from './query.ts'
+import { assertReaderWelcome, refuseReader } from './refuse-reader.ts'
 import { admitToTrials, trackConsumer } from './track-consumer.ts'
 import { EffectiveSource, type EffectiveQuery } from '../../feed/effective-source.ts'
 import { historySource, tenantSource, type Source } from '../../feed/source.ts'
@@ -103,6 +104,9 @@ const feedResponseHeaders = {
 
 const historyHeaders = Type.Object({ ...feedHeaders.properties, ...knownRightsHeader })
 
+/** A stale node delays its refusal of a long poll, because a simple loop would repeat it at once. */
+const stalePollSeconds = 2
+
 const feedTypes = ['application/json', 'text/event-stream', 'application/x-ndjson']
 
 interface FeedRequest {
@@ -123,7 +127,7 @@ type HistoryRequest = FastifyRequest<{ Querystring: FilterQuery & { skipGaps?: b
 /** Routes that read the feed as pages, long polls or streams. */
 async function readRoutes (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
-  const { config, database, feed } = app
+  const { config, database, feed, feedHealth } = app
   const limits = { pageBytesMax: config.pageBytesMax, pageScanMax: config.pageScanMax }
 
   /**
@@ -132,6 +136,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
    */
   const waitForStart = async (request: FastifyRequest, reply: FastifyReply): Promise<void> => {
     const start = startOf(request)
+    assertReaderWelcome(reply, start)
     if (start === null) return
     const { inherit, startedAt = 0 } = request.query as { inherit?: boolean, startedAt?: number }
     const since = inherit === true && start > 0 ? Math.max(start, startedAt) : start
@@ -149,7 +154,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'listChanges',
       summary: 'Read the change feed',
-      description: 'Returns changes in revision order, as one page. Add `block` for a long poll. Send `Accept: text/event-stream` or `Accept: application/x-ndjson` for a continuous stream. The URL also opens as a WebSocket, whose text messages have whole NDJSON lines. With `tenant`, it accepts the body of `POST /tenants/{tenant}/consumers` as a message.',
+      description: 'Returns changes in revision order, as one page. Add `block` for a long poll. Send `Accept: text/event-stream` or `Accept: application/x-ndjson` for a continuous stream. A node that cannot follow its cluster ends streams and long polls with `NODE_STALE`. The URL also opens as a WebSocket, whose text messages have whole NDJSON lines. With `tenant`, it accepts the body of `POST /tenants/{tenant}/consumers` as a message.',
       tags: ['changes'],
       produces: feedTypes,
       headers: historyHeaders,
@@ -284,7 +289,8 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     if (outlet === null) return reply
     const hold = (bytes: number): () => void => app.responses.hold(owner, bytes)
     const canMove = move !== undefined
-    const stream = { outlet, source, view, framing, since, isFinite, canMove, hold, trial }
+    const refusal = feedHealth.refusal ?? undefined
+    const stream = { outlet, source, view, framing, since, isFinite, canMove, hold, trial, refusal }
     feed.openStream(owner, stream, trackConsumer(request, isFinite))
     return reply
   }
@@ -303,15 +309,19 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     let found = await read(since)
     if (seconds > 0 && found.changes.length === 0) {
       request.blocked = true
-      const deadline = performance.now() + seconds * 1000
+      const start = performance.now()
       while (found.changes.length === 0 && !feed.waiters.isOver(reply)) {
-        const left = (deadline - performance.now()) / 1000
+        const limit = feedHealth.staleReason === null ? seconds : Math.min(seconds, stalePollSeconds)
+        const left = limit - (performance.now() - start) / 1000
         if (left <= 0) break
         let after = found.lastRevision
         if (after >= feed.tail.lastRevision) after = await feed.waiters.wait(source.matches, after, left, reply)
         found = await read(after)
       }
     }
+    const { staleReason } = feedHealth
+    const hasWaitedInVain = seconds > 0 && found.changes.length === 0
+    if (hasWaitedInVain && staleReason !== null) refuseReader(reply, new Problem('NODE_STALE', { reason: staleReason }))
     const changes = distinct ? newestOfEachKey(found.changes) : found.changes
     if (rightsHash !== null) reply.header('changewell-rights', rightsHash)
     reply.header('link', `<${referenceTo(nextUrl(request, found.lastRevision, startedAt), request.url)}>; rel="next"`)
@@ -320,6 +330,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
       lastRevision: found.lastRevision,
       atStart: since < source.firstRevision(),
       atEnd: found.atEnd === true || found.lastRevision >= feed.tail.lastRevision,
+      staleReason,
     }))
   }
 }
@@ -358,6 +369,6 @@ export default fp(readRoutes, {
   encapsulate: true,
   dependencies: [
     'storage', 'raft', 'feed', 'moves', 'auth', 'metrics', 'fairness', 'consumers', 'trials',
-    'cors', 'problems', 'fast-path', 'tls',
+    'cors', 'problems', 'fast-path', 'tls', 'feed-health',
   ],
 })

@@ -7,6 +7,8 @@ export interface DrainOptions {
   durationMsMax: number
   /** Resolves to false if no other node accepts readers. */
   hasPeers: () => Promise<boolean>
+  /** Ends a stream whose reader has not moved. */
+  end: (stream: FeedStream) => void
 }
 
 const tickMs = 50
@@ -25,10 +27,10 @@ const requestsMin = 3
 const creditAtStart = 50
 
 /**
- * Sends the readers of a stopping node away at a steady pace. Readers that can move get the chance, and the others are
+ * Sends the readers of a node away at a steady pace. Readers that can move get the chance, and the others are
  * closed. Returns early if no other node could take them.
  */
-export async function drain ({ feed, durationMsMax, hasPeers }: DrainOptions): Promise<void> {
+export async function drain ({ feed, durationMsMax, hasPeers, end }: DrainOptions): Promise<void> {
   // Each attempt costs a handshake, and readers that know only this node always fail. So the moves of each owner pay
   // for its repetitions.
   const credits = new Map<string, number>()
@@ -41,7 +43,7 @@ export async function drain ({ feed, durationMsMax, hasPeers }: DrainOptions): P
       if (!stream.hasEnded && creditOf(stream) <= (count < requestsMin ? 0 : creditAtStart)) break
       credits.set(stream.owner, creditOf(stream) + (stream.hasEnded ? 2 : -1))
     }
-    stream.shutDown()
+    end(stream)
   }
 
   const turns = [...feed.listStreams().map((stream) => () => void dismiss(stream)), ...feed.waiters.listDismissals()]

@@ -14,6 +14,8 @@ declare module 'fastify' {
        * @throws Problem MOVE_REFUSED if the reader should stay on its present node
        */
       admit: (load: string) => void
+      /** Resolves to false if no other node accepts readers. */
+      hasPeers: () => Promise<boolean>
       /** Sends the readers to the other nodes. Call this before `close`, which ends the remaining readers at once. */
       drain: () => Promise<void>
     }
@@ -53,6 +55,7 @@ async function moves (app: FastifyInstance): Promise<void> {
 
   const hasPeers = (): Promise<boolean> => Promise.any(askPeers()).then(() => true, () => false)
   app.decorate('moves', {
+    hasPeers,
     admit (load) {
       if (load === 'able') return
       if (!acceptsReaders()) throw new Problem('MOVE_REFUSED', { reason: 'it is not ready' })
@@ -69,7 +72,8 @@ async function moves (app: FastifyInstance): Promise<void> {
       app.log.info({ readers }, 'moving readers to other nodes')
       await raft.transferLeadership(null)
       const leftBefore = feed.ended.client
-      await drain({ feed, hasPeers, durationMsMax: config.shutdownSeconds * 1000 * drainPart })
+      const durationMsMax = config.shutdownSeconds * 1000 * drainPart
+      await drain({ feed, hasPeers, durationMsMax, end: (stream) => stream.shutDown() })
       app.log.info({ moved: feed.ended.client - leftBefore, closed: feed.ended.shutdown + feed.streams }, 'readers have left')
     },
   })
