@@ -16,6 +16,9 @@ export interface Awaited {
 
 const noun = instanceNoun(stderr)
 const listedMax = 20
+const lostNodeAdvice = 'They may still run with the old values. ' +
+  'Check the nodes with "changewell status". ' +
+  'If a node is lost for good, remove it with "changewell member remove".'
 
 /** Returns null if no consumer is known. */
 export function progressOf (verdict: Verdict, revision: number): string | null {
@@ -97,7 +100,8 @@ function timeoutText ({ cause, suspects, gaps }: Verdict, awaited: Awaited): str
     ? `did not stay current after revision ${revision}`
     : `did not ${goal} revision ${revision} within ${waitSeconds} s`
   const note = gaps.length > 0 ? `\nThe ${incompleteText(gaps)}` : ''
-  return `${count(suspects.count, noun)} ${fault}:${suspectsText(suspects)}${note}`
+  const advice = cause === 'incomplete' && gaps.length === 0 ? `\n${lostNodeAdvice}` : ''
+  return `${count(suspects.count, noun)} ${fault}:${suspectsText(suspects)}${note}${advice}`
 }
 
 function incompleteText (gaps: string[]): string {

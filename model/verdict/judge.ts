@@ -1,7 +1,9 @@
 import { partiesOf } from './parties.ts'
 import { examine, examineJob, type Program, type Standing, type State } from './program.ts'
 import { findingsOf, summaryOf } from './texts.ts'
-import { badCauses, habitsMax, type Facts, type Habit, type Rules, type Verdict, type VerdictCause } from './types.ts'
+import {
+  badCauses, habitsMax, type Facts, type Habit, type Process, type Rules, type Verdict, type VerdictCause,
+} from './types.ts'
 
 const uncounted: State[] = ['left', 'unwell', 'gone']
 
@@ -32,12 +34,22 @@ export function judge (facts: Facts, rules: Rules): Verdict {
     expected: counted(all).length,
     suspects: findingsOf(suspects),
     ended: findingsOf(ended),
-    ignored: findingsOf(inState(all, 'unwell', 'gone')),
+    ignored: findingsOf([...inState(all, 'unwell', 'gone'), ...displacedOf(facts, all)]),
     gaps: facts.gaps,
     isReturning: facts.isReturning === true || inState(all, 'awaited').some(isReturning),
     keepsWrite: objection !== null && keepsWrite(programs, objection),
     habits: programs.flatMap(({ habit }) => habit ?? []).sort((a, b) => weightOf(b) - weightOf(a)).slice(0, habitsMax),
   }
+}
+
+/** Returns the missing processes whose places other instances have taken. They can still run behind a partition. */
+function displacedOf ({ processes }: Facts, standings: Standing[]): Standing[] {
+  const missing = processes.filter(({ end, isJob }) => end?.how === 'missing' && !isJob)
+  if (missing.length === 0) return []
+  const nameOf = ({ program, instance }: Process): string => JSON.stringify([program, instance])
+  const judged = new Set(standings.map(({ process }) => nameOf(process)))
+  return missing.filter((process) => !judged.has(nameOf(process)))
+    .map((process) => ({ state: 'missing', process, wasUnwell: false }))
 }
 
 function findHarm (programs: Program[], { gaps }: Facts, rules: Rules): Objection | null {

@@ -5,7 +5,7 @@ import type { End } from '../../model/verdict/types.ts'
 import type { Progress } from './recorder.ts'
 import { missedReportsMax, type Report } from './reports.ts'
 import type { Rosters, Sightings } from './rosters.ts'
-import { isReporting, type Roster, type Sighting } from './sighting.ts'
+import { isReporting, refusedReturnMs, wasRefused, type Roster, type Sighting } from './sighting.ts'
 
 /** One process, from the sightings of all nodes. */
 export interface Presence extends Pick<Sighting, 'key' | 'startedAt' | 'reportedAt' | 'revoked' | 'recovery' | 'trail'> {
@@ -38,7 +38,7 @@ export const graceMs = 8000
 /** The time for a process to find another node, or its restarted one. The libraries pause for up to 30 seconds. */
 export const returnMs = 35_000
 
-/** A process is expected for this time while its node does not respond. It may still run with the old values. */
+/** A workload is expected for this time without its controller. It may still run with the old values. */
 const missingMs = 15 * 60_000
 
 /** The time for a controller to restart, or for another one to take over. */
@@ -170,6 +170,10 @@ export class Attendance {
     if (orphaned !== undefined && (isReporting(newest) || orphaned.heardAt > newest.reportedAt)) {
       return Object.assign(presence, { end: this.#absenceWith(orphaned), missingWith: orphaned })
     }
+    const [refusing] = [...sightings].find(([roster, each]) => each === newest && wasRefused(roster, each)) ?? []
+    if (refusing !== undefined) {
+      return Object.assign(presence, { end: this.#absenceWith(refusing, newest.endedAt), missingWith: refusing })
+    }
     const awaitedUntil = newest.endedAt! + (missedReportsMax - 1) * report.intervalSeconds * 1000
     return Object.assign(presence, { end: { ...endAt('lost', newest.endedAt!), awaitedUntil } })
   }
@@ -185,17 +189,19 @@ export class Attendance {
   }
 
   /** The instances run without their controller, so its silence says nothing about them. */
-  #controllerAbsence ({ at, quietSince, awaitedUntil }: End): End {
-    const how = this.#now < quietSince + missingMs ? 'missing' : 'lost'
+  #controllerAbsence ({ how: ownHow, at, quietSince, awaitedUntil }: End): End {
+    const how = ownHow === 'missing' || this.#now < quietSince + missingMs ? 'missing' : 'lost'
     return { how, at, quietSince, awaitedUntil: Math.max(awaitedUntil, quietSince + controllerReturnMs) }
   }
 
-  #absenceWith (roster: Roster): End {
+  /** A process stays missing until it has had the chance to return to its node, or until that node is removed. */
+  #absenceWith (roster: Roster, at = roster.heardAt): End {
     const closedAt = this.#closedAt.get(roster)
-    const quietSince = this.#rosters.quietSince(Math.max(closedAt ?? 0, roster.heardAt), roster)
-    const awaitedUntil = quietSince + returnMs
-    const isMissing = this.#now < (closedAt === undefined ? quietSince + missingMs : awaitedUntil)
-    return { how: isMissing ? 'missing' : 'lost', at: roster.heardAt, quietSince, awaitedUntil }
+    const refusal = this.#rosters.refusalOf(roster)
+    const quietSince = this.#rosters.quietSince(Math.max(at, closedAt ?? 0, refusal?.until ?? 0), roster)
+    const awaitedUntil = quietSince + (refusal?.until === undefined ? returnMs : refusedReturnMs)
+    const isMissing = closedAt === undefined || refusal !== undefined || this.#now < awaitedUntil
+    return { how: isMissing ? 'missing' : 'lost', at, quietSince, awaitedUntil }
   }
 }
 

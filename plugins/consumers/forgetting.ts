@@ -1,5 +1,5 @@
 /* Selects the processes that the rosters no longer keep. */
-import { isReporting, programOf, type Roster, type Sighting } from './sighting.ts'
+import { isReporting, programOf, wasRefused, type Roster, type Sighting } from './sighting.ts'
 
 /** A crash loop shows after three ends in a place, and the fourth one shows what was usual before. */
 const endsPerProcess = 4
@@ -61,7 +61,7 @@ function entryOf (key: string, sightings: ReadonlyMap<Roster, Sighting>, ends: M
   const { owner, report } = all.find((each) => each.report !== undefined) ?? all[0]!
   const entry = { key, owner, program: `${report && programOf(report)} ${owner}`, places: 0, endedAt: 0, isMissing: false }
   for (const [roster, each] of sightings) {
-    const isPresent = isReporting(each) || each.stream === 'open'
+    const isPresent = isReporting(each) || each.stream === 'open' || wasRefused(roster, each)
     entry.places += each.places
     const endedAt = isPresent ? ends.get(roster)! : Math.max(each.endedAt ?? 0, each.streamAt)
     if (endedAt >= entry.endedAt) Object.assign(entry, { endedAt, isMissing: isPresent })

@@ -72,6 +72,7 @@ async function consumers (app: FastifyInstance): Promise<void> {
   let ticks = 0
   const stopTicks = repeat(tickMs, async () => {
     memberCount = raft.members.length
+    exchange.recorder.setRefusing(app.feedHealth.refusal !== null)
     if (++ticks % sweepTicks === 0) exchange.recorder.sweep()
     if (ticks % pruneTicks === 0) rosters.prune()
     const isDue = ticks % (sweepTicks * Math.ceil(memberCount / membersPerSecond)) === 0
@@ -116,4 +117,4 @@ async function consumers (app: FastifyInstance): Promise<void> {
     raft.status.leader === nodeId() ? inquiries.failing({ tenant: 0 }).catch(() => null) : null))
 }
 
-export default fp(consumers, { name: 'consumers', fastify: '5.x', dependencies: ['storage', 'raft', 'feed', 'metrics'] })
+export default fp(consumers, { name: 'consumers', fastify: '5.x', dependencies: ['storage', 'raft', 'feed', 'feed-health', 'metrics'] })

@@ -2,7 +2,7 @@ import { sharePart } from '../../model/trial.ts'
 import { Tally } from '../../storage/rows/tally.ts'
 import { missedReportsMax, placesOf, withFirstRejected, type Report } from './reports.ts'
 import type { Rosters } from './rosters.ts'
-import { isReporting, processKeyOf, type Roster, type Sighting } from './sighting.ts'
+import { isReporting, processKeyOf, recentRefusalOf, type Roster, type Sighting } from './sighting.ts'
 
 /** The key of a running process, the time of its last report, its revision, and some revisions before it. */
 export type Progress = [key: string, reportedAt: number, revision: number, trail: number[]]
@@ -118,6 +118,15 @@ export class Recorder {
     sighting.stream = stream
     sighting.streamAt = at
     this.#publish(sighting)
+  }
+
+  /** Notes whether the node refuses readers. They cannot report meanwhile, unless they reach another node. */
+  setRefusing (isRefusing: boolean): void {
+    const last = recentRefusalOf(this.roster)
+    const wasRefusing = last !== undefined && last.until === undefined
+    if (isRefusing === wasRefusing) return
+    this.roster.refusal = { since: last?.since ?? this.#now(), until: isRefusing ? undefined : this.#now() }
+    this.#rosters.version++
   }
 
   /**

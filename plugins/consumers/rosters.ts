@@ -1,5 +1,7 @@
 import { findForgettable } from './forgetting.ts'
-import { isReporting, shifted, type Roster, type Sighting } from './sighting.ts'
+import {
+  isReporting, recentRefusalOf, refusedReturnMs, shifted, shiftedRefusal, type Refusal, type Roster, type Sighting,
+} from './sighting.ts'
 
 /** The changes of a roster after a version. Nodes exchange these, and store them in a file. */
 export interface Delta extends Roster {
@@ -122,6 +124,15 @@ export class Rosters {
     return next
   }
 
+  /** Returns the refusal that keeps the processes of a roster from returning to its node, also after a restart. */
+  refusalOf (roster: Roster): Refusal | undefined {
+    const runs = this.all.filter(({ node }) => node === roster.node)
+    const refusal = recentRefusalOf(runs.reduce((newest, each) => each.bornAt > newest.bornAt ? each : newest, roster))
+    if (refusal === undefined || !this.#isMember(roster.node)) return undefined
+    const restartedAt = this.closedAt(roster) ?? Infinity
+    return refusal.since < restartedAt + refusedReturnMs ? refusal : undefined
+  }
+
   /** Returns the changes that a node with these versions lacks, or the first of them. */
   deltas (known: Versions): Deltas {
     const isNew = ({ id }: Roster, version: number): boolean => version > (known[id] ?? 0)
@@ -155,6 +166,7 @@ export class Rosters {
       // Each exchange adds its delay to the time, so only news may move it.
       const isNews = header.version > roster.version || header.beat > roster.beat || roster.heardAt === -Infinity
       if (isNews) roster.heardAt = Math.max(roster.heardAt, header.heardAt + offsetMs)
+      if (isNews) roster.refusal = header.refusal && shiftedRefusal(header.refusal, offsetMs)
       roster.beat = Math.max(roster.beat, header.beat)
       roster.version = Math.max(roster.version, header.version)
     }
@@ -167,7 +179,7 @@ export class Rosters {
     for (const [{ id }, endedAt] of ends) if (endedAt < oldest) this.#rosters.delete(id)
     for (const [group, { lastAt }] of this.#returns) if (lastAt < oldest) this.#returns.delete(group)
     for (const [key, sightings] of this.#processes) {
-      for (const roster of sightings.keys()) if (!this.#rosters.has(roster.id)) sightings.delete(roster)
+      this.#dropSightingsOfOldRuns(sightings)
       if (sightings.size === 0) this.#processes.delete(key)
     }
     const { keys, places } = findForgettable(this.#processes, ends, oldest, this.#placesMax())
@@ -178,8 +190,18 @@ export class Rosters {
     this.#places = places
   }
 
-  /** Infinity for the last roster of a member. */
+  #dropSightingsOfOldRuns (sightings: Map<Roster, Sighting>): void {
+    for (const [roster, { reportedAt }] of sightings) {
+      if (this.#rosters.has(roster.id)) continue
+      sightings.delete(roster)
+      // Otherwise, a process that has left a dead node would be missing with that node again.
+      for (const other of sightings.keys()) if (other.heardAt < reportedAt) sightings.delete(other)
+    }
+  }
+
+  /** Infinity for the last roster of a member, and while the member refuses the processes of an earlier one. */
   #endOf (roster: Roster): number {
+    if (this.refusalOf(roster) !== undefined) return Infinity
     return this.closedAt(roster) ?? (this.#isMember(roster.node) ? Infinity : roster.heardAt)
   }
 

@@ -53,7 +53,17 @@ export interface Roster {
   version: number
   /** Counts the signs of life of its author. */
   beat: number
+  /** The last time in which the node has refused readers. `until` is absent while it still does. */
+  refusal?: Refusal | undefined
 }
+
+export interface Refusal {
+  since: number
+  until?: number | undefined
+}
+
+/** The time for a refused process to return. Libraries pause for up to 30 seconds, and can try a dead node first. */
+export const refusedReturnMs = 70_000
 
 /** The id is never listed, and counts only for one identity. So a caller cannot speak for another one's consumer. */
 export function processKey (tenant: number, identity: string | null, consumerId: string): string {
@@ -76,6 +86,24 @@ export function programOf ({ tenants, name }: Pick<Report, 'tenants' | 'name'>):
 
 export function isReporting ({ report, endedAt }: Sighting): boolean {
   return report !== undefined && endedAt === undefined
+}
+
+/** Returns the refusal of a node, unless the node has since given all processes the time to return. */
+export function recentRefusalOf ({ refusal, heardAt }: Roster): Refusal | undefined {
+  return heardAt < (refusal?.until ?? Infinity) + refusedReturnMs ? refusal : undefined
+}
+
+/** Returns true if a process has stopped reporting while its node refused readers. It probably still runs. */
+export function wasRefused (roster: Roster, { report, reportedAt, endedAt, revoked, stream }: Sighting): boolean {
+  const refusal = recentRefusalOf(roster)
+  if (refusal === undefined || endedAt === undefined || report?.stopped || revoked || stream === 'cut') return false
+  const lastChanceAt = endedAt + report!.intervalSeconds * 1000
+  return lastChanceAt >= refusal.since && reportedAt <= (refusal.until ?? Infinity)
+}
+
+/** Converts the times of a refusal to another clock. */
+export function shiftedRefusal ({ since, until }: Refusal, offsetMs: number): Refusal {
+  return { since: since + offsetMs, until: until === undefined ? undefined : until + offsetMs }
 }
 
 /** Converts the times of a sighting to another clock. */
