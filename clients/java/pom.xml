@@ -6,7 +6,7 @@
   <groupId>io.changewell</groupId>
   <artifactId>changewell-client</artifactId>
   <!-- The version of the server, from package.json in the root folder. -->
-  <version>0.5.0</version>
+  <version>0.6.0</version>
 
   <name>Changewell client</name>
   <description>Java client for Changewell with a local replica of the data</description>

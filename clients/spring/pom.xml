@@ -6,7 +6,7 @@
   <groupId>io.changewell</groupId>
   <artifactId>changewell-spring-boot</artifactId>
   <!-- The version of the server, from package.json in the root folder. -->
-  <version>0.5.0</version>
+  <version>0.6.0</version>
 
   <name>Changewell for Spring Boot</name>
   <description>Imports a collection of Changewell as properties, and refreshes them</description>

@@ -47,7 +47,7 @@ spec:
       containers:
         - name: web
           # Use an image with your program and the command: docs/start/command.md
-          image: changewell:0.5.0
+          image: changewell:0.6.0
           args:
             - run
             - acme/production/env

@@ -33,7 +33,7 @@ spec:
       securityContext: { runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001 }
       initContainers:
         - name: first-sync
-          image: changewell:0.5.0
+          image: changewell:0.6.0
           args: [sync, acme/production/nginx, /etc/nginx/conf.d, --cache, /cache, --once]
           env: &env
             - { name: CHANGEWELL_URL, value: 'http://changewell.config.svc:9000' }
@@ -58,7 +58,7 @@ spec:
             - { name: tmp, mountPath: /tmp }
         - name: sync
           # For --check 'nginx -t', use an image that contains both programs.
-          image: changewell:0.5.0
+          image: changewell:0.6.0
           args:
             - sync
             - acme/production/nginx

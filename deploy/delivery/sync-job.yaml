@@ -20,7 +20,7 @@ spec:
       securityContext: { runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001 }
       initContainers:
         - name: sync
-          image: changewell:0.5.0
+          image: changewell:0.6.0
           # Makes this container a sidecar: the kubelet stops it after the program, so the Job ends.
           restartPolicy: Always
           args: [sync, acme/production/config, /config/config.json, --name=report, --cache, /cache]
@@ -39,7 +39,7 @@ spec:
       containers:
         - name: report
           # Replace the image and the command with your program.
-          image: changewell:0.5.0
+          image: changewell:0.6.0
           command: [cat, /config/config.json]
           volumeMounts:
             - { name: config, mountPath: /config, readOnly: true }

@@ -13,4 +13,4 @@ resources:
 images:
   - name: changewell
     newName: changewell
-    newTag: 0.5.0
+    newTag: 0.6.0

@@ -46,7 +46,7 @@ export const exampleMember = {
   reachable: true,
   matchIndex: 5120,
   entriesBehind: 0,
-  clusterVersionMax: 5,
+  clusterVersionMax: 6,
 }
 
 export const exampleJoining = { ...exampleMember, state: 'catching up', matchIndex: 2048, entriesBehind: 3072, waitsFor: 'log replication (at index 2048)' }
@@ -148,7 +148,7 @@ export const cluster = Type.Object({
   examples: [{
     id: exampleMember.id,
     clusterId: '6aa1e34af74864e9',
-    clusterVersion: 5,
+    clusterVersion: 6,
     clusterVersionSupported: 5,
     leader: exampleMember.id,
     term: 3,

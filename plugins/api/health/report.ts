@@ -15,7 +15,7 @@ export const Health = Type.Object({
   uptimeSeconds: Type.Integer({ minimum: 0, description: 'Seconds since the process started.' }),
   checks: Type.Record(Type.String(), Type.String(), { description: 'Result of each check: `ok`, or the reason for the failure.' }),
 }, {
-  examples: [{ status: 'up', reasons: [], revision: 1042, databaseBytes: 8_400_000, diskFreeBytes: 52_000_000_000, version: '0.5.0', clusterVersionMax: 5, uptimeSeconds: 86400, checks: { disk: 'ok', raft: 'ok', 'clock-jump': 'ok', voters: 'ok', clock: 'ok' } }],
+  examples: [{ status: 'up', reasons: [], revision: 1042, databaseBytes: 8_400_000, diskFreeBytes: 52_000_000_000, version: '0.6.0', clusterVersionMax: 6, uptimeSeconds: 86400, checks: { disk: 'ok', raft: 'ok', 'clock-jump': 'ok', voters: 'ok', clock: 'ok' } }],
 })
 
 /** Returns the response of `GET /health`. */

@@ -35,7 +35,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: backup
-              image: changewell:0.5.0
+              image: changewell:0.6.0
               args:
                 - backup
                 - --dir=/backups
