@@ -226,6 +226,11 @@ export class RaftNode implements Consensus {
     return this.#availability.lacksOnlyLeader
   }
 
+  /** The error after which this node cannot write until it is restarted, or null. */
+  get failure (): Error | null {
+    return this.#active?.runtime.failure ?? null
+  }
+
   /** See `Runtime.leaderTime`. */
   get leaderTime (): LeaderTime | null {
     return this.#active?.runtime.leaderTime ?? null
