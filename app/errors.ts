@@ -326,8 +326,10 @@ export const errors: ErrorTable = {
   REVISION_TRIMMED: {
     status: 410,
     title: 'Revision no longer available',
-    detail: ({ revision, oldest }) => `The values at revision ${revision} are no longer available, because old changes were ` +
-      `removed from the history. The oldest available revision is ${oldest}.`,
+    detail: ({ revision, oldest, previous }) => `The values at revision ${revision} are no longer available, because old changes were ` +
+      'removed from the history. ' + (previous === undefined
+      ? `The oldest available revision is ${oldest}.`
+      : `This revision may be part of an atomic write. Use ${previous} for the state before it, or ${oldest} for the state after it.`),
     example: { revision: 120, oldest: 4999 },
   },
   TIME_TRIMMED: {

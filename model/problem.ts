@@ -69,7 +69,7 @@ export interface Problems {
   LEASE_NOT_FOUND: { lease: string }
   SCHEMA_NOT_FOUND: { tenant: string, collection: string, pattern: string }
   REVISION_NOT_FOUND: { revision: number, lastRevision: number }
-  REVISION_TRIMMED: { revision: number, oldest: number }
+  REVISION_TRIMMED: { revision: number, oldest: number, previous?: number }
   /** `oldest` is null if the history is empty. */
   TIME_TRIMMED: { time: string, oldest: string | null }
   REVERT_TOO_LARGE: { limit: string }
