@@ -131,7 +131,8 @@ export const errors: ErrorTable = {
   AUTH_NOT_ENABLED: {
     status: 409,
     title: 'Authentication is off',
-    detail: ({ command }) => `Authentication is off, so every caller has all permissions. Switch it on first with \`${command}\`.`,
+    detail: ({ command }) => `Authentication is off, so every caller has all permissions. Switch it on first with \`${command}\`. ` +
+      'With `--permissive`, running clients keep their access while you add rules and tokens.',
     example: { command: 'changewell auth enable' },
   },
   AUTH_ALREADY_ENABLED: {
