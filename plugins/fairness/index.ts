@@ -26,7 +26,9 @@ declare module 'fastify' {
 /** Gives each caller a share of the memory and the work that all routes need (docs/decisions/0148). */
 async function fairness (app: FastifyInstance): Promise<void> {
   const { config, database } = app
-  app.decorateRequest('owner', { getter (this: FastifyRequest) { return ownerOf(database, this.caller?.identity) } })
+  app.decorateRequest('owner', {
+    getter (this: FastifyRequest) { return ownerOf(database, app.access.isOn ? this.caller?.identity : null) },
+  })
   app.decorate('responses', new Responses(app))
   app.decorate('parsing', new FairSemaphore({
     turns: 8, resource: 'large bodies that are parsed at a time', waitSeconds: config.requestTimeoutSeconds,
