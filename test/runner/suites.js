@@ -16,7 +16,7 @@ const folders = {
   ],
   ecosystem: [
     'clients/java', 'clients/spring', 'test/bench', 'test/console', 'test/deploy', 'test/discovery/network',
-    'test/docs/clients', 'test/kubernetes', 'test/proxies', 'test/rollouts/weather', 'test/upgrade',
+    'test/docs/clients', 'test/kubernetes', 'test/proxies', 'test/rollouts/weather', 'test/sick-nodes', 'test/upgrade',
   ],
 }
 
