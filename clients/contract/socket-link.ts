@@ -11,10 +11,14 @@ export function asksForUpgrade ({ headers }: IncomingMessage): boolean {
 }
 
 /** Takes the connection of a request from the HTTP server, and responds with 101. Returns null if it has closed. */
-export function acceptUpgrade (request: IncomingMessage, headers: string[] = []): WebSocket | null {
+export function acceptUpgrade (
+  request: IncomingMessage, headers: string[] = [], rewrite = (line: string) => line
+): WebSocket | null {
   const { socket } = request
   const parserListeners = listenersOfParser(socket)
-  const server = new WebSocketServer({ noServer: true }).on('headers', (lines) => lines.push(...headers))
+  const server = new WebSocketServer({ noServer: true }).on('headers', (lines) => {
+    lines.push(...lines.splice(0).map(rewrite), ...headers)
+  })
   let accepted: WebSocket | null = null
   server.handleUpgrade(request, socket, Buffer.alloc(0), (client) => { accepted = client.on('error', () => {}) })
   for (const listener of parserListeners) socket.off('data', listener)
@@ -29,6 +33,8 @@ export class SocketLink {
   readonly connection: Socket
   /** All reports so far, also those that were not forwarded. */
   readonly reports: SentReport[] = []
+  /** The code in the Close frame of the client, or 1006 without one. Null until the connection has ended. */
+  closeCode: number | null = null
   /** Handles each message of the node. */
   onLines = (lines: Buffer): void => { this.client.send(lines, { binary: false }) }
   readonly #node: WebSocket
@@ -44,7 +50,10 @@ export class SocketLink {
       this.reports.push(JSON.parse(String(message)))
       onReport(this.reports.at(-1)!, this)
     })
-    client.on('close', () => node.close(1000))
+    client.on('close', (code) => {
+      this.closeCode = code
+      node.close(1000)
+    })
   }
 
   get isOpen (): boolean {

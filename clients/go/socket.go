@@ -4,23 +4,24 @@ import (
 	"bufio"
 	"context"
 	"crypto/rand"
+	"crypto/sha1"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"strconv"
+	"strings"
 	"sync"
+	"time"
 )
 
-// The parts of a frame (RFC 6455, section 5.2).
-const (
-	opText, opClose, opPing, opPong = 0x1, 0x8, 0x9, 0xa
+const keySuffix = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11"
 
-	opcodeBits, finalBit, maskBit = 0x0f, 0x80, 0x80
-	shortMax, length16, length64  = 125, 126, 127
-)
+// A Close frame waits this long for room in the buffer of the connection.
+const closeFrameTimeout = 250 * time.Millisecond
 
 // A node closes a WebSocket after a larger message.
 const messageBytesMax = 32 << 10
@@ -28,11 +29,16 @@ const messageBytesMax = 32 << 10
 // socket is the WebSocket of a stream. Read returns the lines of the node, without the borders of its messages.
 // See docs/internals/websocket.md.
 type socket struct {
-	token  string // the bearer token of the request
-	conn   io.ReadWriteCloser
-	frames *bufio.Reader
-	left   uint64 // the unread bytes of the current frame
-	sendMu sync.Mutex
+	token       string // the bearer token of the request
+	conn        io.ReadWriteCloser
+	frames      *bufio.Reader
+	left        uint64 // the unread bytes of the current frame
+	text        textCheck
+	isInMessage bool // more fragments follow the current frame
+
+	sendMu       sync.Mutex
+	hasSentClose bool
+	closing      sync.Once
 }
 
 func askForSocket(header http.Header) {
@@ -43,21 +49,35 @@ func askForSocket(header http.Header) {
 	header.Set("Sec-WebSocket-Key", base64.StdEncoding.EncodeToString(randomBytes(16)))
 }
 
+// acceptsUpgrade checks a response with status 101 (RFC 6455, section 4.1). net/http checks the header Connection.
+func acceptsUpgrade(response *http.Response) bool {
+	hash := sha1.New()
+	// With GODEBUG=fips140=only, this write fails, and the replica uses a plain stream. sha1.Sum would panic.
+	if _, err := io.WriteString(hash, response.Request.Header.Get("Sec-WebSocket-Key")+keySuffix); err != nil {
+		return false
+	}
+	header := response.Header
+	return strings.EqualFold(header.Get("Upgrade"), "websocket") &&
+		header.Get("Sec-WebSocket-Accept") == base64.StdEncoding.EncodeToString(hash.Sum(nil)) &&
+		header.Get("Sec-WebSocket-Extensions") == "" &&
+		header.Get("Sec-WebSocket-Protocol") == ""
+}
+
 // openSocket makes a response with status 101 look like that of a stream. The socket closes with ctx.
 func openSocket(ctx context.Context, response *http.Response) error {
 	conn, isUpgraded := response.Body.(io.ReadWriteCloser)
-	if !isUpgraded {
+	if !isUpgraded || !acceptsUpgrade(response) {
+		response.Body.Close()
 		return errors.New("the response is not a WebSocket")
 	}
-	context.AfterFunc(ctx, func() { conn.Close() })
 	s := &socket{conn: conn, frames: bufio.NewReaderSize(conn, 512)}
+	context.AfterFunc(ctx, func() { s.Close() })
 	var first struct {
 		Opened *struct {
 			ClusterID        string
 			HeartbeatSeconds int
 		}
 	}
-	// The first line proves that a node has accepted the upgrade, so Sec-WebSocket-Accept needs no check.
 	line, err := s.readLine()
 	if err != nil || json.Unmarshal(line, &first) != nil || first.Opened == nil {
 		return errors.Join(errors.New("the WebSocket does not lead to a node"), err)
@@ -79,6 +99,14 @@ func (s *socket) readLine() (line []byte, err error) {
 }
 
 func (s *socket) Read(buffer []byte) (int, error) {
+	count, err := s.readText(buffer)
+	if violation, isViolation := err.(frameError); isViolation {
+		s.closeWith(violation.code)
+	}
+	return count, err
+}
+
+func (s *socket) readText(buffer []byte) (int, error) {
 	for s.left == 0 {
 		if err := s.nextFrame(); err != nil {
 			return 0, err
@@ -86,40 +114,37 @@ func (s *socket) Read(buffer []byte) (int, error) {
 	}
 	count, err := s.frames.Read(buffer[:min(uint64(len(buffer)), s.left)])
 	s.left -= uint64(count)
+	if err := s.checkText(buffer[:count]); err != nil {
+		return 0, err
+	}
 	return count, err
+}
+
+func (s *socket) checkText(part []byte) error {
+	if !s.text.accepts(part, s.left == 0 && !s.isInMessage) {
+		return errEncoding
+	}
+	return nil
 }
 
 // nextFrame reads the head of a frame with data, or a whole control frame.
 func (s *socket) nextFrame() error {
-	var head [2]byte
-	if _, err := io.ReadFull(s.frames, head[:]); err != nil {
+	head, err := readHead(s.frames, s.isInMessage)
+	if err != nil {
 		return err
 	}
-	opcode, length := head[0]&opcodeBits, uint64(head[1])
-	if length&maskBit != 0 || opcode >= opClose && length > shortMax {
-		return errors.New("a frame of the WebSocket is damaged")
+	if head.opcode < opClose {
+		s.left, s.isInMessage = head.length, !head.isFinal
+		// An empty frame can end a message.
+		return s.checkText(nil)
 	}
-	if length > shortMax {
-		var extended [8]byte
-		part := extended[:]
-		if length == length16 {
-			part = extended[6:]
-		}
-		if _, err := io.ReadFull(s.frames, part); err != nil {
-			return err
-		}
-		length = binary.BigEndian.Uint64(extended[:])
-	}
-	if opcode < opClose {
-		s.left = length
-		return nil
-	}
-	payload := make([]byte, length)
-	_, err := io.ReadFull(s.frames, payload)
+	payload := make([]byte, head.length)
+	_, err = io.ReadFull(s.frames, payload)
 	switch {
-	case err == nil && opcode == opClose:
+	case err == nil && head.opcode == opClose:
+		s.closeWith(answerToClose(payload))
 		return io.EOF
-	case err == nil && opcode == opPing:
+	case err == nil && head.opcode == opPing:
 		return s.send(opPong, payload)
 	}
 	return err
@@ -127,22 +152,31 @@ func (s *socket) nextFrame() error {
 
 // send writes one frame of less than 64 KiB.
 func (s *socket) send(opcode byte, payload []byte) error {
-	frame := []byte{finalBit | opcode, maskBit | byte(len(payload))}
-	if len(payload) > shortMax {
-		frame = binary.BigEndian.AppendUint16([]byte{finalBit | opcode, maskBit | length16}, uint16(len(payload)))
-	}
-	mask := randomBytes(4)
-	frame = append(frame, mask...)
-	for at, each := range payload {
-		frame = append(frame, each^mask[at%4])
-	}
 	s.sendMu.Lock()
 	defer s.sendMu.Unlock()
-	_, err := s.conn.Write(frame)
+	if s.hasSentClose {
+		return net.ErrClosed
+	}
+	s.hasSentClose = opcode == opClose
+	_, err := s.conn.Write(frameOf(opcode, payload))
 	return err
 }
 
-func (s *socket) Close() error { return s.conn.Close() }
+func (s *socket) Close() error {
+	s.closeWith(closeNormal)
+	return nil
+}
+
+// closeWith sends a Close frame and ends the connection. It waits for no answer, because the node can be dead.
+func (s *socket) closeWith(code uint16) {
+	s.closing.Do(func() {
+		// The end of the connection also ends a write that blocks.
+		timer := time.AfterFunc(closeFrameTimeout, func() { s.conn.Close() })
+		defer timer.Stop()
+		_ = s.send(opClose, binary.BigEndian.AppendUint16(nil, code))
+		s.conn.Close()
+	})
+}
 
 func randomBytes(count int) []byte {
 	result := make([]byte, count)

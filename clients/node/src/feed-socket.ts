@@ -1,9 +1,10 @@
-import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { addAbortSignal, PassThrough } from 'node:stream'
+import { PassThrough } from 'node:stream'
 import { closedConnection } from './error.ts'
-import { frameOf, opcodes, payloadsOf } from './frames.ts'
+import { closeCodes, FrameError, frameOf, opcodes, payloadsOf } from './frames.ts'
 import { linesOf, silenceMsOf } from './http.ts'
+
+export { upgradeHeaders } from './upgrade.ts'
 
 /** The answer of a node to a report. Most reports get none. */
 export interface Answer {
@@ -22,11 +23,8 @@ export interface Scope {
 const messageBytesMax = 32 * 1024
 const answerStart = Buffer.from('{"report":')
 const lineFeed = 0x0a
-
-export function upgradeHeaders (): Record<string, string> {
-  const key = randomBytes(16).toString('base64')
-  return { connection: 'Upgrade', upgrade: 'websocket', 'sec-websocket-version': '13', 'sec-websocket-key': key }
-}
+/** A Close frame waits this long for room in the buffer of the connection. */
+const closeFrameMsMax = 250
 
 /**
  * The WebSocket of a replica. It yields the lines of the feed like a response, and sends reports. It reads ahead of the
@@ -44,29 +42,33 @@ export class FeedSocket implements AsyncIterable<Buffer> {
   /** The timeout of the connection cannot detect a dead node, because each report restarts it. */
   #silence: NodeJS.Timeout | undefined
   #failure: unknown = null
+  #isClosed = false
 
   private constructor (connection: Socket, scope: Scope) {
-    this.#connection = connection
+    // The Close frame can fail after the last read.
+    this.#connection = connection.on('error', () => {})
     this.#scope = scope
   }
 
   /**
-   * Waits for the first line. It proves that a node has accepted the upgrade, so `Sec-WebSocket-Accept` needs no check.
+   * Waits for the first line.
    *
    * @param connection its response with status 101 has been read
    * @param signal closes the connection
    */
   static async open (connection: Socket, scope: Scope, host: string, signal: AbortSignal): Promise<FeedSocket> {
-    const socket = new FeedSocket(addAbortSignal(signal, connection), scope)
+    const socket = new FeedSocket(connection, scope)
+    signal.addEventListener('abort', () => socket.destroy())
     const lines = linesOf(socket.#payloads())
     try {
+      signal.throwIfAborted()
       const { value: first } = await lines.next()
       if (first === undefined) throw closedConnection()
       const end = first.indexOf(lineFeed) + 1
       const { opened } = JSON.parse(first.toString('utf8', 0, end))
       if (typeof opened?.clusterId !== 'string') throw new SyntaxError('The WebSocket does not lead to a node')
       socket.clusterId = opened.clusterId
-      const giveUp = (): void => { connection.destroy(new Error(`${host} has not sent any data for too long`)) }
+      const giveUp = (): void => socket.#close(closeCodes.normal, new Error(`${host} has not sent any data for too long`))
       socket.#silence = setTimeout(giveUp, silenceMsOf(opened.heartbeatSeconds)).unref()
       socket.#receive(first.subarray(end))
     } catch (error) {
@@ -106,16 +108,36 @@ export class FeedSocket implements AsyncIterable<Buffer> {
   }
 
   destroy (): void {
+    this.#close(closeCodes.normal)
+  }
+
+  /** Sends a Close frame and ends the connection. Waits for no answer, because the node can be dead. */
+  #close (code: number, cause?: Error): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
     clearTimeout(this.#silence)
-    this.#connection.destroy()
     this.#resume()
+    const disconnect = (): void => { this.#connection.destroy(cause) }
+    if (!this.#connection.writable) return disconnect()
+    this.#connection.end(frameOf(opcodes.close, Buffer.of(code >> 8, code & 0xff)), disconnect)
+    setTimeout(disconnect, closeFrameMsMax).unref()
   }
 
   async * #payloads (): AsyncGenerator<Buffer, void> {
-    const onPing = (payload: Buffer): void => { this.#connection.write(frameOf(opcodes.pong, payload)) }
-    for await (const payload of payloadsOf(this.#connection, onPing)) {
-      this.#silence?.refresh()
-      yield payload
+    const connection = this.#connection
+    const payloads = payloadsOf(connection.iterator({ destroyOnReturn: false }), {
+      onPing: (payload) => { if (connection.writable) connection.write(frameOf(opcodes.pong, payload)) },
+      onClose: (code) => this.#close(code),
+    })
+    try {
+      for await (const payload of payloads) {
+        if (this.#isClosed) return
+        this.#silence?.refresh()
+        yield payload
+      }
+    } catch (error) {
+      if (error instanceof FrameError) this.#close(error.closeCode)
+      throw error
     }
   }
 
@@ -136,7 +158,7 @@ export class FeedSocket implements AsyncIterable<Buffer> {
   /** The answer to a goodbye can be behind any number of changes. The time limit of the goodbye bounds the buffer. */
   #mustPause (): boolean {
     const awaitsAnswer = this.#goodbyes.some(({ signal }) => !signal.aborted)
-    return this.#feed.writableNeedDrain && !awaitsAnswer && !this.#connection.destroyed
+    return this.#feed.writableNeedDrain && !awaitsAnswer && !this.#isClosed
   }
 
   /** Separates the answers from the lines of the feed. */

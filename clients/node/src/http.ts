@@ -11,6 +11,7 @@ import { inheritedResponse } from './inheritance.ts'
 import { Nodes, type Node } from './nodes.ts'
 import { assertPem } from './pem.ts'
 import { tokenReader } from './token-file.ts'
+import { acceptsUpgrade } from './upgrade.ts'
 
 /** A text, or a function that returns it. The function is called before each request, so the text can change. */
 export type Source = string | (() => string | Promise<string>)
@@ -133,6 +134,10 @@ export class Http {
       if (renewed !== token) {
         response.destroy()
         response = await this.exchange(node, path, options, { ca, cert, key }, renewed)
+      }
+      if (response.statusCode === 101 && !acceptsUpgrade(response.headers, options.headers)) {
+        response.socket.destroy()
+        throw new SyntaxError('The response is not a WebSocket')
       }
       if (response.statusCode! < 300) return response
       throw await errorOf(response)

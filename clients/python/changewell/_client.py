@@ -15,6 +15,7 @@ from ._credentials import Certificates, Token
 from ._error import ChangewellError
 from ._nodes import Nodes
 from ._threads import RLock
+from ._websocket import WebSocket, check_upgrade
 
 CLUSTER_HEADER = "Changewell-Cluster-Id"
 
@@ -31,12 +32,11 @@ _DOCUMENT_BYTES_MAX = 1 << 20
 
 
 class Exchange(NamedTuple):
-    """A response, and what a WebSocket needs of its request."""
+    """A response, the token of its request, and its WebSocket if the status is 101."""
 
     response: HTTPResponse
-    channel: socket.socket
     token: str
-    deadline: float
+    websocket: WebSocket | None
 
 
 class Client:
@@ -52,6 +52,7 @@ class Client:
         self._certificates = certificates
         self._sockets: set[socket.socket] = set()
         self._reporting: set[socket.socket] = set()  # Has the connection of an open report.
+        self._websockets: set[WebSocket] = set()
         self._is_closed = False
         # Links the streams to the reports, so that nodes notice when the process ends.
         self._consumer_id = secrets.token_hex(16)
@@ -108,9 +109,17 @@ class Client:
                 raise ChangewellError("UNREACHABLE", message) from None
             if response.status >= 300:
                 raise _error_of(response)
-            if body is None and response.status != 101:
+            websocket = None
+            if response.status == 101:
+                check_upgrade(response, headers)
+                # This returns the bytes that http.client has read after the headers, or waits for some.
+                websocket = WebSocket(channel, response.fp.read1(), deadline)
+                self._websockets.add(websocket)
+                stack.callback(self._websockets.discard, websocket)
+                stack.callback(websocket.close)
+            elif body is None:
                 channel.settimeout(silence_limit(_seconds_in(response, "Changewell-Heartbeat-Seconds")))
-            yield Exchange(response, channel, token, deadline)
+            yield Exchange(response, token, websocket)
             if response.isclosed() and not response.will_close:
                 self._kept[thread] = (node, connection)
                 closing.pop_all()
@@ -161,6 +170,8 @@ class Client:
     def close(self) -> None:
         """End the requests of all threads."""
         self._is_closed = True
+        for websocket in self._websockets.copy():
+            websocket.close()
         for channel in self._sockets.copy():
             shut_down(channel)
 
@@ -178,6 +189,7 @@ class Client:
         self.connecting = RLock()
         self._kept = {}
         self._reporting = set()
+        self._websockets = set()
         while self._sockets:
             drop(self._sockets.pop())
 

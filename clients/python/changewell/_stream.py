@@ -34,18 +34,16 @@ class BodyStream:
 class SocketStream:
     """A stream on a WebSocket, which also takes reports."""
 
-    def __init__(self, exchange: Exchange) -> None:
+    def __init__(self, exchange: Exchange, websocket: WebSocket) -> None:
         self.response = exchange.response
         self.token = exchange.token
         self.on_answer: Callable[[Any], None] = lambda answer: None
-        # This returns all bytes that http.client has read after the headers, or waits for the first ones.
-        self._socket = WebSocket(exchange.channel, self.response.fp.read1(), exchange.deadline)
+        self._socket = websocket
         self._incoming = _lines_of(self._socket.chunks())
         self._unread: deque[str] = deque()
         self._reading = RLock()
         self._goodbye_ended = Event()  # The answer has arrived, or never will.
         self._is_goodbye_accepted = False
-        # The first line proves that a node has accepted the upgrade, so Sec-WebSocket-Accept needs no check.
         opened = json.loads(next(self._incoming, ""))["opened"]
         self.cluster_id: str = opened.get("clusterId") or ""
         self.can_inherit = True
@@ -103,7 +101,7 @@ Stream = BodyStream | SocketStream
 
 def stream_of(exchange: Exchange) -> Stream:
     """A proxy that drops the request for an upgrade causes an ordinary response."""
-    return SocketStream(exchange) if exchange.response.status == 101 else BodyStream(exchange)
+    return SocketStream(exchange, exchange.websocket) if exchange.websocket else BodyStream(exchange)
 
 
 def _lines_of(chunks: Iterator[bytes]) -> Iterator[str]:

@@ -23,6 +23,7 @@ class FrameTest(unittest.TestCase):
     def test_reads_frames_that_start_in_the_buffer_of_the_response(self) -> None:
         frames = b"\x01\x7e\x00\x02ab" + b"\x89\x00" + b"\x80\x7f" + (2).to_bytes(8, "big") + b"cd" + CLOSE
         for split in range(len(frames)):
+            self.setUp()
             self.node.sendall(frames[split:])
             self.assertEqual(b"".join(WebSocket(self.channel, frames[:split], math.inf).chunks()), b"abcd")
             self.assertEqual(self.node.recv(100)[:2], b"\x8a\x80", "a pong")
@@ -33,6 +34,14 @@ class FrameTest(unittest.TestCase):
             pass
         self.node.sendall(b"\x81\x02ab" + CLOSE)
         self.assertEqual(b"".join(websocket.chunks()), b"ab")
+
+    def test_closes_although_the_node_has_stopped_reading(self) -> None:
+        websocket = WebSocket(self.channel, b"", math.inf)
+        with self.assertRaises(BlockingIOError):
+            while True:
+                self.channel.send(bytes(1000))
+        websocket.close()
+        self.assertRaises(ConnectionResetError, list, websocket.chunks())
 
     def test_a_child_neither_writes_to_the_connection_of_its_parent_nor_ends_it(self) -> None:
         websocket = WebSocket(self.channel, b"", math.inf)

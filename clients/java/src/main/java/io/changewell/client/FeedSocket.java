@@ -1,9 +1,11 @@
 package io.changewell.client;
 
+import java.net.ProtocolException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.WebSocket;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -31,6 +33,9 @@ final class FeedSocket implements Lines, WebSocket.Listener {
     private static final int REPORT_BYTES_MAX = 32 * 1024;
     private static final String ANSWER_START = "{\"report\":";
     private static final Object END = new Object();
+    /** HttpClient does not let a program send 1003, the code for an unsupported type of data. */
+    private static final int POLICY_VIOLATION = 1008;
+    private static final int CLOSE_SECONDS_MAX = 1;
 
     private record Opened(String clusterId, long heartbeatSeconds) {}
 
@@ -112,7 +117,13 @@ final class FeedSocket implements Lines, WebSocket.Listener {
     @Override
     public void close() {
         end(END);
-        socket.thenAccept(WebSocket::abort);
+        socket.thenAccept(FeedSocket::closeInBackground);
+    }
+
+    /** HttpClient answers a Close frame or a damaged frame by itself. An immediate abort would drop this answer. */
+    private static void closeInBackground(WebSocket open) {
+        if (!open.isInputClosed()) open.sendClose(WebSocket.NORMAL_CLOSURE, "");
+        CompletableFuture.delayedExecutor(CLOSE_SECONDS_MAX, TimeUnit.SECONDS, Runnable::run).execute(open::abort);
     }
 
     @Override
@@ -123,6 +134,7 @@ final class FeedSocket implements Lines, WebSocket.Listener {
 
     @Override
     public CompletionStage<?> onText(WebSocket source, CharSequence part, boolean isLast) {
+        if (ended.isDone()) return null;
         String text = part.toString();
         List<String> lines = new ArrayList<>();
         int start = 0;
@@ -135,6 +147,14 @@ final class FeedSocket implements Lines, WebSocket.Listener {
         }
         rest.append(text, start, text.length());
         received.add(lines);
+        return null;
+    }
+
+    /** By default, HttpClient would skip the message, and the replica could miss a change. */
+    @Override
+    public CompletionStage<?> onBinary(WebSocket source, ByteBuffer part, boolean isLast) {
+        source.sendClose(POLICY_VIOLATION, "");
+        end(new ProtocolException("A message of the WebSocket is not text"));
         return null;
     }
 
