@@ -6,9 +6,12 @@ import { ChangewellError, dependsOnNode, isUncertain } from '../../clients/node/
 import { bodyOf, errorOf, Http, type RequestOptions } from '../../clients/node/src/http.ts'
 import { keepAlive } from '../../clients/node/src/wait.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
+import type { Fault } from '../../presentation/cluster-faults.ts'
 import { explainCallFailure } from '../failures/call-failure.ts'
 import { explainRejection, type ProblemBody } from '../failures/rejection.ts'
+import { printWarning } from '../terminal/print-warning.ts'
 import { endpointOf, tokenFileInUse, type Endpoint } from './connection.ts'
+import { findMixedUrls } from './mixed-urls.ts'
 
 export interface CallAnswer<Body> {
   status: number
@@ -68,6 +71,9 @@ export type StreamCall = (
 /** If a node does not respond within this time, the command tries the next URL. */
 export const nodeTimeoutMs = 3000
 
+/** A check beside the work of a command delays its end by at most this time. */
+const backgroundTimeoutMs = 1000
+
 /** A node that does not answer a liveness check within this time is frozen. */
 const frozenMs = 10_000
 
@@ -83,6 +89,11 @@ let preferredUrl = ''
 /** The URLs that have answered this process. Their scheme and certificates are thus right. */
 const answeredUrls = new Set<string>()
 
+/** The result of comparing the clusters of each list of URLs. A process compares them once. */
+const comparisons = new Map<string, Promise<Fault | null>>()
+
+let hasWarnedOfMixedUrls = false
+
 /** The headers of each request that can write. */
 let writeHeaders: OutgoingHttpHeaders = {}
 
@@ -97,6 +108,8 @@ export interface CallOptions {
   timeoutMs?: number
   /** True to send no token and no password. */
   isAnonymous?: boolean
+  /** Called before each request if the URLs belong to different clusters. By default, reads warn and writes fail. */
+  onMixedUrls?: (fault: Fault) => void
 }
 
 /**
@@ -135,12 +148,18 @@ export async function openStreamCall (urls: string, options: CallOptions = {}): 
     const headers = method === 'GET' || isAnonymous ? given : { ...given, ...writeHeaders }
     const start = Math.max(0, endpoints.findIndex(({ url }) => url === preferredUrl))
     const order = [...endpoints.slice(start), ...endpoints.slice(0, start)]
+    const { onMixedUrls = method === 'GET' || isAnonymous ? warnOfMixedUrls : refuseMixedUrls } = options
     let failure: unknown
     for (const endpoint of order) {
       // A frozen node accepts a write, which then cannot go to another node. The last node reports its own error.
       const isUsable = endpoint === checked || endpoint === order.at(-1) ||
         await liveness(endpoint, nodeTimeoutMs).then((status) => status < 300, () => false)
       if (!isUsable) continue
+      // The earlier URLs have just failed, so they are not asked again.
+      const remaining = order.slice(order.indexOf(endpoint)).map(({ url }) => url)
+      if (!comparisons.has(urls)) comparisons.set(urls, compareClusters(remaining))
+      const mixed = await comparisons.get(urls)!
+      if (mixed !== null) onMixedUrls(mixed)
       const token = await endpoint.token?.(postAnonymously, typeof body !== 'string')
       let isSent = false
       try {
@@ -160,6 +179,30 @@ export async function openStreamCall (urls: string, options: CallOptions = {}): 
     }
     throw failure
   }
+}
+
+export function refuseMixedUrls ({ problem, solution }: Fault): never {
+  throw new ExplainedError(`${problem} ${solution}`)
+}
+
+function warnOfMixedUrls ({ problem, solution }: Fault): void {
+  if (!hasWarnedOfMixedUrls) printWarning(`${problem} ${solution}`)
+  hasWarnedOfMixedUrls = true
+}
+
+/** Warns of URLs of different clusters, for a command that sends its requests with the client library. */
+export async function checkUrls (urls: string): Promise<void> {
+  if (comparisons.has(urls)) return
+  const mixed = await compareClusters(parseUrls(urls), backgroundTimeoutMs)
+  if (mixed !== null) warnOfMixedUrls(mixed)
+}
+
+/** Each error response names the cluster, so a request for an unknown path needs no token, and suits old nodes. */
+function compareClusters (urls: readonly string[], timeoutMs = nodeTimeoutMs): Promise<Fault | null> {
+  return findMixedUrls(urls, async (url, signal) => {
+    const response = await exchange(await endpointOf(url, true), '/cluster-id', { method: 'HEAD', signal }, timeoutMs)
+    return response.resume().headers['changewell-cluster-id']?.toString()
+  })
 }
 
 /**
@@ -285,6 +328,8 @@ async function exchange (
   const http = new Http({ url })
   const node = { ...http.nodes.current, authorization }
   const limit = new AbortController()
+  options.signal?.throwIfAborted()
+  options.signal?.addEventListener('abort', () => limit.abort())
   const timer = timeoutMs === 0 ? undefined : setTimeout(() => limit.abort(new Error(`no response for ${timeoutMs / 1000} seconds`)), timeoutMs)
   // A node can close an idle connection just when it gets a write. The outcome of that write would be unknown.
   const request = { ...options, headers: { ...options.headers, connection: 'close' }, signal: limit.signal }

@@ -1,6 +1,6 @@
 import type { ConnectionOptions } from '../../clients/node/src/http.ts'
 import { assertPem } from '../../clients/node/src/pem.ts'
-import { changingToken } from './call.ts'
+import { changingToken, checkUrls } from './call.ts'
 import { endpointOf } from './connection.ts'
 
 /** Returns the URLs and the credentials of this command as options for the client library. */
@@ -22,5 +22,7 @@ export async function clientOptionsOf (urls: string): Promise<ConnectionOptions>
     assertPem(name, first[name].toString())
     options[name] = async () => (await certificates())[name]!.toString()
   }
+  // A service must start without delay, even if no node responds.
+  void checkUrls(urls)
   return options
 }

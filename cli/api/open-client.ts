@@ -1,14 +1,16 @@
 import { Client } from '../../clients/node/src/client.ts'
 import { ChangewellError } from '../../clients/node/src/error.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
-import { openCall, RejectedError } from './call.ts'
+import { openCall, refuseMixedUrls, RejectedError } from './call.ts'
 import { clientOptionsOf } from './client-options.ts'
 import { explainOldNode } from './old-node.ts'
 
 /** @throws ExplainedError if no node responds, or if the node has no leases */
 export async function openClient (url: string, tenant: string): Promise<Client> {
+  // Each cluster would grant the same lock.
+  const call = await openCall(url, { onMixedUrls: refuseMixedUrls })
   // The library would retry a wrong URL for a long time. On an old node, it would find an election without a leader.
-  await (await openCall(url))('GET', '/leases?limit=1').catch(explainOldNode('locks and elections'))
+  await call('GET', '/leases?limit=1').catch(explainOldNode('locks and elections'))
   return new Client({ ...await clientOptionsOf(url), tenant })
 }
 

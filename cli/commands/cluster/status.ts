@@ -33,10 +33,11 @@ Examples:
 }
 
 async function run ({ url, json }: NodeOptions): Promise<void> {
-  const call = await openCall(url)
+  const urlFaults = new Set<Fault>()
+  const call = await openCall(url, { onMixedUrls: (fault) => urlFaults.add(fault) })
   const cluster = (await call<Cluster>('GET', '/cluster')).body
   const nodes = await nodesOf(call, url, cluster)
-  const faults = findFaults(cluster.leader, nodes)
+  const faults = [...urlFaults, ...findFaults(cluster.leader, nodes)]
   const faultTolerance = toleranceOf(cluster, nodes)
   const { clusterVersion, upgrade } = findUpgrade(cluster, nodes)
   // A removed node hears from no consumer.
