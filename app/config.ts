@@ -64,10 +64,17 @@ const schemas = {
   nodeName: text({
     default: '', description: 'Name of this node. Commands and the API show it, and accept it in place of the node id. Defaults to the host name.',
   }),
+  peers: text({
+    default: '',
+    allowsWhiteSpace: true,
+    description: 'Peer addresses of all nodes, the same list on each (host:port, comma-separated). A node without data joins their ' +
+      'cluster. The first node creates it if all others respond and have none.',
+  }),
   join: text({
     default: '',
     allowsWhiteSpace: true,
-    description: 'Peer addresses of members of the cluster to join (host:port, comma-separated). If empty, the node creates a new cluster.',
+    description: 'Peer addresses of members of the cluster to join (host:port, comma-separated). ' +
+      'If this and CHANGEWELL_PEERS are empty, the node creates a new cluster.',
   }),
   advertise: text({
     default: '',
@@ -83,7 +90,7 @@ const schemas = {
     description: 'Highest cluster version that this node agrees to. A lower value keeps the way back to the previous release open after an upgrade.',
   }),
   discovery: text({
-    default: 'raw', description: 'Discovery provider: raw (uses CHANGEWELL_JOIN), kubernetes, an installed package, or the path of a module',
+    default: 'raw', description: 'Discovery provider: raw (uses CHANGEWELL_PEERS or CHANGEWELL_JOIN), kubernetes, an installed package, or the path of a module',
   }),
   discoveryOptions: text({ default: '', isJson: true, description: 'Options for a discovery package or module (JSON object)' }),
   kubernetesNamespace: text({ default: '', description: 'Namespace of the pods. Defaults to the namespace of this pod.' }),

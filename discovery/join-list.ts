@@ -3,26 +3,41 @@ import { joinAddress, splitHostPort, type Address, type HostPort } from './addre
 import type { NameResolver } from './names.ts'
 import { DiscoveryError, type Candidate } from './provider.ts'
 
-/** One entry of CHANGEWELL_JOIN. A missing port comes from SRV records, or is the default port. */
+/** One entry of a list of addresses. A missing port comes from SRV records, or is the default port. */
 export interface JoinEntry extends HostPort {
   text: string
+  /** The name of the setting, for messages. */
+  setting: string
 }
 
 /** Default value of CHANGEWELL_PEER_PORT. */
 export const defaultPeerPort = 9001
 
 /**
- * Parses CHANGEWELL_JOIN. Returns an empty list if the setting is empty.
+ * Parses a list of addresses. Returns an empty list if the setting is empty.
  *
  * @throws DiscoveryError when an entry is invalid or the text contains only commas
  */
-export function readJoinList (join: string): JoinEntry[] {
-  const entries = join.split(',').map((text) => text.trim()).filter((text) => text !== '').map(entryOf)
+export function readJoinList (join: string, setting = 'CHANGEWELL_JOIN'): JoinEntry[] {
+  const texts = join.split(',').map((text) => text.trim()).filter((text) => text !== '')
+  const entries = texts.map((text) => entryOf(text, setting))
   if (join !== '' && entries.length === 0) {
-    throw new DiscoveryError('DISCOVERY_SETTINGS', `CHANGEWELL_JOIN is "${join}", which contains no address. Set it to a comma-separated list ` +
+    throw new DiscoveryError('DISCOVERY_SETTINGS', `${setting} is "${join}", which contains no address. Set it to a comma-separated list ` +
       'such as 10.0.0.7:9001,members.example.org:9001, or unset it to create a new cluster.')
   }
   return entries
+}
+
+/**
+ * Parses CHANGEWELL_PEERS. A single name could stand for several nodes, each of which finds only itself at first.
+ *
+ * @throws DiscoveryError
+ */
+export function readPeerList (peers: string): JoinEntry[] {
+  const entries = readJoinList(peers, 'CHANGEWELL_PEERS')
+  if (entries.length !== 1) return entries
+  throw new DiscoveryError('DISCOVERY_SETTINGS', 'CHANGEWELL_PEERS contains only one address. List each node of the cluster, ' +
+    'including this one, or unset it for a single node.')
 }
 
 /** The resolved addresses of an entry, and the errors of failed lookups. */
@@ -35,7 +50,7 @@ export interface LookupResult {
 export async function candidatesOf (entry: JoinEntry, names: NameResolver, signal: AbortSignal): Promise<LookupResult> {
   try {
     const hosts = await hostsOf(entry, names, signal)
-    return mergeLookups(await Promise.all(hosts.map((host) => addressesOf(host, entry.text, names, signal))))
+    return mergeLookups(await Promise.all(hosts.map((host) => addressesOf(host, entry, names, signal))))
   } catch (error) {
     return failedLookup(error, signal)
   }
@@ -61,11 +76,11 @@ async function hostsOf ({ host, port }: JoinEntry, names: NameResolver, signal: 
  * used.
  */
 async function addressesOf (
-  { host, port }: Address, text: string, names: NameResolver, signal: AbortSignal
+  { host, port }: Address, { text, setting }: JoinEntry, names: NameResolver, signal: AbortSignal
 ): Promise<LookupResult> {
   try {
     const addresses = await names.addresses(host, signal)
-    const source = host === addresses[0] ? 'CHANGEWELL_JOIN' : `${text} in CHANGEWELL_JOIN`
+    const source = host === addresses[0] ? setting : `${text} in ${setting}`
     const candidates = addresses.map((each) => ({ peerAddress: joinAddress(each, port), id: null, source }))
     return { candidates, errors: [] }
   } catch (error) {
@@ -78,11 +93,11 @@ function failedLookup (error: unknown, signal: AbortSignal): LookupResult {
   return { candidates: [], errors: [(error as Error).message] }
 }
 
-function entryOf (text: string): JoinEntry {
+function entryOf (text: string, setting: string): JoinEntry {
   try {
-    return { text, ...splitHostPort(text) }
+    return { text, setting, ...splitHostPort(text) }
   } catch (cause) {
-    throw new DiscoveryError('DISCOVERY_SETTINGS', `CHANGEWELL_JOIN contains the invalid address ${text}. Set it to a comma-separated ` +
+    throw new DiscoveryError('DISCOVERY_SETTINGS', `${setting} contains the invalid address ${text}. Set it to a comma-separated ` +
       'list such as 10.0.0.7:9001,members.example.org:9001.', { cause })
   }
 }

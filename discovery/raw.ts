@@ -1,6 +1,6 @@
 import { isIP, isIPv6 } from 'node:net'
 import { isWildcard, joinAddress, splitAddress } from './address.ts'
-import { candidatesOf, readJoinList, mergeLookups } from './join-list.ts'
+import { candidatesOf, readJoinList, readPeerList, mergeLookups } from './join-list.ts'
 import { commonResolver, NameResolver, type NameSystem } from './names.ts'
 import { sourceAddressFor, isLoopback, rankedAddresses, type OwnAddress } from './own-address.ts'
 import {
@@ -10,27 +10,31 @@ import {
 export interface RawSettings {
   /** CHANGEWELL_JOIN. */
   join: string
+  /** CHANGEWELL_PEERS. With this list, the nodes decide among themselves, and do not call `claim`. */
+  peers?: string
 }
 
 /**
- * Finds peers with CHANGEWELL_JOIN and DNS. If the setting is empty, the node creates a cluster. The address of this
+ * Finds peers with a list of addresses and DNS. Without a list, the node creates a cluster. The address of this
  * node comes from the interfaces and routes of the machine.
  */
 export default async function openRaw (
   { settings, logger }: ProviderContext<RawSettings>, system?: NameSystem
 ): Promise<Provider> {
-  const entries = readJoinList(settings.join)
+  const peers = readPeerList(settings.peers ?? '')
+  const entries = peers.length > 0 ? peers : readJoinList(settings.join)
+  const setting = entries[0]?.setting ?? 'CHANGEWELL_JOIN'
   const names = system === undefined ? commonResolver : new NameResolver(system)
   let reportedErrors = ''
 
   return {
     name: 'raw',
-    decidesAlone: true,
+    decidesAlone: peers.length === 0,
 
     async claim (_proposed, signal): Promise<Claim> {
       signal.throwIfAborted()
       if (entries.length === 0) return { forms: true }
-      return { forms: false, clusterId: null, reason: `this node joins the cluster at ${textOf(entries)} (CHANGEWELL_JOIN)` }
+      return { forms: false, clusterId: null, reason: `this node joins the cluster at ${textOf(entries)} (${setting})` }
     },
 
     candidates,
@@ -47,7 +51,7 @@ export default async function openRaw (
     },
 
     async advertise ({ peer, api, members }: Listening, signal): Promise<Advertised> {
-      const { host, reason } = await ownHost(peer.host, await peerHosts(members, signal))
+      const { host, reason } = await ownHost(peer.host, await peerHosts(members, signal), setting)
       return {
         peerAddress: joinAddress(host, peer.port),
         apiAddress: joinAddress(isWildcard(api.host) ? host : api.host, api.port),
@@ -63,8 +67,8 @@ export default async function openRaw (
     signal.throwIfAborted()
     const found = all.candidates
     const errors = all.errors.join('; ')
-    if (errors !== '' && found.length === 0) throw new DiscoveryError('DISCOVERY_UNAVAILABLE', `${errors} (CHANGEWELL_JOIN)`)
-    if (errors !== reportedErrors && errors !== '') logger.warn({ errors }, 'failed to resolve some addresses in CHANGEWELL_JOIN')
+    if (errors !== '' && found.length === 0) throw new DiscoveryError('DISCOVERY_UNAVAILABLE', `${errors} (${setting})`)
+    if (errors !== reportedErrors && errors !== '') logger.warn({ errors }, `failed to resolve some addresses in ${setting}`)
     reportedErrors = errors
     return [...new Map(found.map((candidate) => [candidate.peerAddress, candidate])).values()]
   }
@@ -74,24 +78,28 @@ export default async function openRaw (
     const hosts = members.map((address) => splitAddress(address).host)
     const known = hosts.filter((host) => isIP(host) !== 0)
     try {
-      return [...known, ...(await candidates(signal)).map(({ peerAddress }) => splitAddress(peerAddress).host)]
+      const found = (await candidates(signal)).map(({ peerAddress }) => splitAddress(peerAddress).host)
+      // Many systems resolve their own name to a loopback address, which says nothing about the route to the others.
+      const knowsOnlyItself = peers.length > 0 && reportedErrors !== '' && found.every(isLoopback)
+      if (knowsOnlyItself) throw new Error(reportedErrors)
+      return [...known, ...found]
     } catch (error) {
       signal.throwIfAborted()
       // A restarted member can use the addresses of the members that it already knows. A new node knows no members, so
       // its lookup must succeed.
       if (hosts.length > 0) return known
-      const reason = `cannot determine the address of this node, because the peers in CHANGEWELL_JOIN cannot be resolved: ${(error as Error).message}`
+      const reason = `cannot determine the address of this node, because the peers in ${setting} cannot be resolved: ${(error as Error).message}`
       throw new DiscoveryError('DISCOVERY_UNAVAILABLE', reason, { cause: error })
     }
   }
 }
 
 /** Returns the host to advertise for a node with this listen address. */
-async function ownHost (listenHost: string, peers: readonly string[]): Promise<OwnAddress> {
+async function ownHost (listenHost: string, peers: readonly string[], setting: string): Promise<OwnAddress> {
   const remotePeer = peers.find((address) => !isLoopback(address))
   if (!isWildcard(listenHost)) {
     if (isLoopback(listenHost) && remotePeer !== undefined) {
-      throw new DiscoveryError('DISCOVERY_SETTINGS', `CHANGEWELL_PEER_HOST is ${listenHost}, which ${remotePeer} (CHANGEWELL_JOIN) ` +
+      throw new DiscoveryError('DISCOVERY_SETTINGS', `CHANGEWELL_PEER_HOST is ${listenHost}, which ${remotePeer} (${setting}) ` +
         'cannot reach. Set CHANGEWELL_PEER_HOST to an address that other nodes can reach, or to 0.0.0.0 for all addresses.')
     }
     return { host: listenHost, reason: 'listen address' }

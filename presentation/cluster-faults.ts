@@ -77,7 +77,7 @@ function stoppedFault (node: Node, running: readonly Node[], lacksLeader: boolea
   const remove = `changewell member remove ${id}`
   const successor = running.find((other) => takesPlaceOf(other, node))
   if (successor === undefined) {
-    const solution = 'Start the node or its pod. Without its data, a node needs CHANGEWELL_JOIN, but a pod joins by itself. ' +
+    const solution = 'Start the node or its pod. Without its data, a node needs CHANGEWELL_PEERS or CHANGEWELL_JOIN, but a pod joins by itself. ' +
       `If it is gone for good, run: ${remove}`
     return { problem, solution }
   }
@@ -104,7 +104,9 @@ function solutionOf ({ url }: Node, check: string, text: string): string {
     return `To put the node back into service, run: curl -X PUT --json '{"up":true}' ${url}/health`
   }
   if (text.includes('was removed')) return 'Stop the node. To see the cluster, ask a member: changewell status --url URL'
-  if (text.startsWith('waiting to join')) return 'Check CHANGEWELL_JOIN, and ask a member: changewell status --url URL'
+  if (text.includes('a second cluster')) return 'To see the first cluster, ask one of its members: changewell status --url URL'
+  if (text.startsWith('waiting for the other nodes')) return 'Start all nodes with the same CHANGEWELL_PEERS: changewell serve'
+  if (text.startsWith('waiting to join')) return 'Check CHANGEWELL_PEERS or CHANGEWELL_JOIN, and ask a member: changewell status --url URL'
   if (text.endsWith('an election is in progress')) return checkAgain
   if (text.startsWith('no leader')) return 'Check the connections of this node to its peers: changewell member list'
   return solutions[check] ?? checkAgain

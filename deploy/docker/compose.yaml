@@ -1,5 +1,5 @@
 # Runs three nodes on one machine: docker compose -f deploy/docker/compose.yaml up --build
-# changewell-1 creates the cluster. The other two nodes join it.
+# The nodes create the cluster when all three run. A node that has lost its volume joins it again.
 # CHANGEWELL_ALLOWED_HOSTS stops web pages from accessing the nodes, which have no authentication.
 # Peer traffic is not encrypted and stays on the compose network. For production, set up TLS: docs/operating/tls.md
 name: changewell
@@ -25,6 +25,7 @@ services:
       CHANGEWELL_INSECURE_PEERS: "true"
       CHANGEWELL_ALLOWED_HOSTS: localhost
       CHANGEWELL_ADVERTISE: changewell-1:9001,changewell-1:9000
+      CHANGEWELL_PEERS: &peers changewell-1:9001,changewell-2:9001,changewell-3:9001
     volumes: ["data-1:/data"]
   changewell-2:
     <<: *node
@@ -34,7 +35,7 @@ services:
       CHANGEWELL_INSECURE_PEERS: "true"
       CHANGEWELL_ALLOWED_HOSTS: localhost
       CHANGEWELL_ADVERTISE: changewell-2:9001,changewell-2:9000
-      CHANGEWELL_JOIN: changewell-1:9001
+      CHANGEWELL_PEERS: *peers
     volumes: ["data-2:/data"]
   changewell-3:
     <<: *node
@@ -44,7 +45,7 @@ services:
       CHANGEWELL_INSECURE_PEERS: "true"
       CHANGEWELL_ALLOWED_HOSTS: localhost
       CHANGEWELL_ADVERTISE: changewell-3:9001,changewell-3:9000
-      CHANGEWELL_JOIN: changewell-1:9001
+      CHANGEWELL_PEERS: *peers
     volumes: ["data-3:/data"]
 
 volumes:

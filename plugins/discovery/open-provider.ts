@@ -10,6 +10,7 @@ export interface DiscoverySettings {
   discovery: string
   discoveryOptions: string
   join: string
+  peers: string
   kubernetesNamespace: string
   kubernetesSelector: string
   kubernetesPortName: string
@@ -22,7 +23,9 @@ type Opener = (settings: DiscoverySettings, logger: DiscoveryLogger) => Promise<
 
 /** The built-in providers. A provider is loaded only if it is selected. */
 const builtIn: Record<string, Opener> = {
-  raw: async ({ join }, logger) => (await import('../../discovery/raw.ts')).default({ settings: { join }, logger }),
+  raw: async ({ join, peers }, logger) => (await import('../../discovery/raw.ts')).default({
+    settings: { join, peers }, logger,
+  }),
   kubernetes: async (settings, logger) => (await import('../../discovery/kubernetes.ts')).default({
     settings: {
       namespace: settings.kubernetesNamespace,
@@ -42,7 +45,11 @@ const builtIn: Record<string, Opener> = {
  * @throws DiscoveryError
  */
 export async function openProvider (settings: DiscoverySettings, logger: DiscoveryLogger): Promise<Provider> {
-  const { discovery: name, join } = settings
+  const { discovery: name, join, peers } = settings
+  if (peers !== '' && join !== '') throw settingsError('CHANGEWELL_PEERS and CHANGEWELL_JOIN are both set. Unset CHANGEWELL_JOIN.')
+  if (peers !== '' && name !== 'raw') {
+    throw settingsError(`CHANGEWELL_PEERS is set, but CHANGEWELL_DISCOVERY is ${name}, which finds the nodes itself. Unset one of the two.`)
+  }
   if (name !== 'raw' && join !== '') {
     throw settingsError(`CHANGEWELL_JOIN is ${join}, but CHANGEWELL_DISCOVERY is ${name}, which ignores this setting. Unset CHANGEWELL_JOIN, or ` +
       'unset CHANGEWELL_DISCOVERY to join these addresses.')

@@ -2,6 +2,7 @@ import { hostname } from 'node:os'
 import { join } from 'node:path'
 import type { FastifyBaseLogger, FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
+import { readPeerList } from '../../discovery/join-list.ts'
 import { reserveOf } from '../../model/fairness.ts'
 import { LostMemberRemoval } from './membership/lost-member-removal.ts'
 import { WriteAheadLog } from './log/index.ts'
@@ -57,6 +58,7 @@ async function raft (app: FastifyInstance): Promise<void> {
     log,
     logger: app.log,
     discovery: app.discovery,
+    peerList: readPeerList(config.peers),
     role: config.role,
     clusterVersionMax: config.clusterVersionMax,
     drainSeconds: config.drainSeconds ?? (config.discovery === 'kubernetes' ? kubernetesDrainSeconds : 0),

@@ -1,4 +1,5 @@
 import type { FastifyBaseLogger } from 'fastify'
+import type { JoinEntry } from '../../discovery/join-list.ts'
 import type { Database, NodeRecord } from '../../storage/database/database.ts'
 import type { NodeId } from './core/index.ts'
 import type { WriteAheadLog } from './log/index.ts'
@@ -18,6 +19,8 @@ export interface RaftNodeOptions {
   log: WriteAheadLog
   logger: FastifyBaseLogger
   discovery: Discovery
+  /** CHANGEWELL_PEERS. If it is empty, the discovery provider decides which node forms the cluster. */
+  peerList: readonly JoinEntry[]
   role: 'voter' | 'replica'
   /** The highest cluster version that this node supports. */
   clusterVersionMax: number

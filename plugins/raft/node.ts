@@ -16,6 +16,7 @@ import { checkMember } from './membership/check-member.ts'
 import { readJoinRecord } from './membership/join.ts'
 import { bestTransferee, transferLeadership } from './membership/leadership-transfer.ts'
 import { withNodeNames } from './membership/node-names-log.ts'
+import { SecondClusterGuard } from './membership/second-cluster-guard.ts'
 import { VersionRaiser } from './membership/version-raiser.ts'
 import type { MemberReport, MemberView, OwnAddresses, RaftNodeOptions } from './node-options.ts'
 import type { PeerClient } from './transport/peer-client.ts'
@@ -61,6 +62,7 @@ export class RaftNode implements Consensus {
   readonly #snapshots: Snapshots
   readonly #availability: Availability
   readonly #bootstrap: ClusterBootstrap
+  readonly #secondCluster: SecondClusterGuard
   readonly #identify: Identify
   readonly #addressBook: AddressBook
   readonly #admission: Admission
@@ -98,10 +100,14 @@ export class RaftNode implements Consensus {
       ...options,
       peerClient,
       nodeId,
+      instance: this.#instance,
       addresses: () => this.#addresses!,
       renewNodeId: async () => { this.#nodeId = await options.renewNodeId() },
       onWaiting: (reason) => this.#availability.waiting(reason),
       signal: this.#closing.signal,
+    })
+    this.#secondCluster = new SecondClusterGuard({
+      ...options, onDetected: (reason, fix) => this.#leave('duplicate', reason, fix),
     })
     this.#transport = new Transport({
       nodeId,
@@ -127,6 +133,7 @@ export class RaftNode implements Consensus {
         if (code === 'removed') this.#leave('removed', reason)
         if (code === 'duplicate-instance') this.#leave('duplicate', reason)
       },
+      onOtherCluster: (hello) => this.#secondCluster.onCall(hello),
       onRequest: (from, method, body) => this.#dispatcher.answer(from, method, body),
       log: withNodeNames(logger, database),
       bufferBytesMax: options.peerBufferBytesMax,
@@ -171,13 +178,17 @@ export class RaftNode implements Consensus {
       imageAt: (index, term) => snapshots.creator.file(index, term),
       addressOf,
       isMember: (id) => this.#active !== null && this.#peerIds(this.#active.runtime).has(id),
-      join: (request) => this.#admission.admit(request),
+      join: async (request) => {
+        await this.#secondCluster.waiting
+        return await this.#admission.admit(request)
+      },
       identity: () => {
         // If another process uses this node id, peers must not mistake this process for the member.
         if (this.#availability.phase === 'duplicate') {
           throw new Problem('NOT_READY', { reason: this.#availability.inactiveReason! })
         }
-        return { id: this.#nodeId, clusterId: this.#clusterId, instance: this.#instance }
+        const { founder } = this.#bootstrap
+        return { id: this.#nodeId, clusterId: this.#clusterId, instance: this.#instance, ...founder && { founder } }
       },
       log: logger,
     })
@@ -337,10 +348,13 @@ export class RaftNode implements Consensus {
   }
 
   propose (draft: CommandDraft, origin?: Origin): Promise<Outcome> {
+    const { waiting } = this.#secondCluster
+    if (waiting !== null && draft.kind !== 'node') return waiting.then(() => this.#router.propose(draft, origin))
     return this.#router.propose(draft, origin)
   }
 
   async append (draft: WriteDraft, origin?: Origin): Promise<string> {
+    if (this.#secondCluster.waiting !== null) await this.#secondCluster.waiting
     return this.receipts.textOf(await this.#router.append(draft, origin), draft)
   }
 
@@ -367,8 +381,10 @@ export class RaftNode implements Consensus {
   }
 
   /** Opens the peer port. Resolves to the listen address as host:port. */
-  listen (host: string, port: number): Promise<string> {
-    return this.#listener.listen(host, port)
+  async listen (host: string, port: number): Promise<string> {
+    const address = await this.#listener.listen(host, port)
+    this.#secondCluster.onListening(host)
+    return address
   }
 
   /**
@@ -445,13 +461,16 @@ export class RaftNode implements Consensus {
     this.#addressBook.joinResponse = await readJoinRecord(this.#options.dataDir)
     const isEmpty = database.clusterId === null && log.lastIndex === 0 && log.hardState.term === 0
     const isNew = isEmpty && this.#addressBook.joinResponse === null
+    if (isNew) await this.#secondCluster.forget()
     if (isNew && !await this.#bootstrap.formIfDecided()) return
+    if (isNew) this.#secondCluster.onFormed()
     // Restored data has no Raft configuration, nor has the data of the first single-node builds.
     if (database.clusterId !== null && database.configuration === null) await formCluster(log, this.#nodeId, null)
     await this.#bootstrap.done()
     // Read the commit index first, because the runtime may commit more entries as soon as it starts.
     const { commit } = log.hardState
     await replayLog({ nodeId: this.#nodeId, runtime: this.#activate(), database, log, logger, commit })
+    await this.#secondCluster.recover()
   }
 
   #activate (): Runtime {
@@ -497,9 +516,9 @@ export class RaftNode implements Consensus {
    * Stops participating until the node is restarted, even if another process with the same node id has ended. The other
    * process may have acknowledged entries that this node does not have.
    */
-  #leave (phase: 'removed' | 'duplicate', reason: string): void {
+  #leave (phase: 'removed' | 'duplicate', reason: string, duplicateFix = 'stop this process'): void {
     const how = this.#options.discovery.name === 'kubernetes' ? ': delete its volume claim, and then its pod' : ''
-    const fix = phase === 'removed' ? `start it with an empty data directory to join again${how}` : 'stop this process'
+    const fix = phase === 'removed' ? `start it with an empty data directory to join again${how}` : duplicateFix
     if (!this.#availability.leave(phase, `${reason}; ${fix}`)) return
     this.#options.logger.error({ reason, fix }, 'left the cluster')
     this.#router.failAll(reason)

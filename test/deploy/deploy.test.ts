@@ -344,18 +344,17 @@ test('Docker: compose.yaml has valid settings and a volume for each node', async
   }
   const image = imageEnvironment(dockerfile().at(-1)!)
   t.equal(Object.keys(services).length, 3)
-  let creators = 0
   for (const [key, { environment, volumes: [volume], read_only: readOnly, hostname }] of Object.entries(services)) {
     const config = loadConfig({ ...image, ...environment })
     t.equal(config.advertise, `${hostname}:${config.peerPort},${hostname}:${config.port}`)
     t.equal(hostname, key)
     t.ok(readOnly)
-    if (config.join === '') creators++
+    t.equal(config.peers, Object.keys(services).map((name) => `${name}:${config.peerPort}`).join(','))
+    t.equal(config.join, '')
     const [source, target] = volume!.split(':')
     t.ok(source! in volumes)
     t.equal(target, config.dataDir)
   }
-  t.equal(creators, 1, 'one node creates the cluster')
 })
 
 test('Docker: the image has a non-root user, a health check and all source directories', async (t) => {

@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { createWriteStream } from 'node:fs'
+import { createWriteStream, existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Command } from 'commander'
@@ -46,7 +46,7 @@ async function run ({ dir, port }: { dir: string, port: number }): Promise<void>
     for (const index of [0, 1, 2]) {
       const first = await nodes[0]?.listening
       if (signal.signal.aborted) return await stop(nodes)
-      nodes.push(await start(dir, index, port, certificates, first?.peer ?? ''))
+      nodes.push(await start(dir, index, port, certificates, first?.peer ?? earlierMembers(dir, port)))
       await Promise.race([nodes[index]!.listening, aborted(signal.signal)])
     }
   } catch (error) {
@@ -66,6 +66,13 @@ async function run ({ dir, port }: { dir: string, port: number }): Promise<void>
   if (name !== null) {
     throw new ExplainedError(`${name} exited unexpectedly, so all nodes were stopped. See ${join(dir, `${name}.log`)}`)
   }
+}
+
+/** Returns the addresses at which the first node joins if it has lost its data. Free ports are not known in advance. */
+function earlierMembers (dir: string, port: number): string {
+  if (port === 0) return ''
+  const members = [1, 2].filter((index) => existsSync(join(dir, `node-${index + 1}`, 'joined')))
+  return members.map((index) => `127.0.0.1:${port + index * 10 + 1}`).join(',')
 }
 
 /** Resolves to null when the signal aborts. */

@@ -12,10 +12,13 @@ import type { OwnAddresses, RaftNodeOptions } from '../node-options.ts'
 import { postPeer, type PeerClient } from '../transport/peer-client.ts'
 import { identify } from '../transport/identity.ts'
 import { joinCluster, writeJoinRecord, type JoinResponse } from './join.ts'
+import { PeerList } from './peer-list.ts'
 
 export interface ClusterBootstrapOptions extends Omit<RaftNodeOptions, 'nodeId' | 'renewNodeId'> {
   peerClient: PeerClient
   nodeId: () => NodeId
+  /** Identifies this process. */
+  instance: string
   addresses: () => OwnAddresses
   /** Gives this node a new id. */
   renewNodeId: () => Promise<void>
@@ -28,13 +31,17 @@ const joinTimeoutMs = 20_000
 
 const claimBackoffMaxMs = 5000
 
+/** The nodes of a list need up to three rounds to form a cluster, so their rounds are shorter. */
+const peerListBackoffMaxMs = 1000
+
 /**
- * Makes a new node part of a cluster. The discovery provider decides whether the node forms a new cluster or joins an
- * existing one.
+ * Makes a new node part of a cluster. The nodes in CHANGEWELL_PEERS, or else the discovery provider, decide whether the
+ * node forms a new cluster or joins an existing one.
  */
 export class ClusterBootstrap {
   readonly #options: ClusterBootstrapOptions
   readonly #claimPath: string
+  readonly #peerList: PeerList | null
   #loggedReason = ''
   /** Id of the existing cluster, or null if the discovery provider has not returned one. */
   #clusterId: string | null = null
@@ -42,6 +49,15 @@ export class ClusterBootstrap {
   constructor (options: ClusterBootstrapOptions) {
     this.#options = options
     this.#claimPath = join(options.dataDir, 'forming')
+    const { peerList: entries, instance, peerClient } = options
+    this.#peerList = entries.length === 0
+      ? null
+      : new PeerList({ entries, instance, identify: (peerAddress) => identify(peerClient, peerAddress) })
+  }
+
+  /** See `PeerList.founder`. */
+  get founder (): string | null {
+    return this.#peerList?.founder ?? null
   }
 
   /**
@@ -89,7 +105,7 @@ export class ClusterBootstrap {
   }
 
   /**
-   * Asks the discovery provider whether this node may form a new cluster, and retries until it decides. The proposed
+   * Asks whether this node may form a new cluster, and retries until there is a decision. The proposed
    * cluster id is written to disk before the request, and deleted once the log has its first entries. If the node
    * restarts before the deletion, it proposes the same cluster id again.
    */
@@ -98,9 +114,11 @@ export class ClusterBootstrap {
     const stored = await readFile(this.#claimPath, 'utf8').catch(nullIfMissing)
     const clusterId = stored !== null && /^[0-9a-f]{16}$/.test(stored) ? stored : randomBytes(8).toString('hex')
     await writeDurably(this.#claimPath, clusterId)
-    const onFailure = ({ message }: Error): void => this.#waiting(`waiting for ${discovery.name} discovery: ${message}`)
-    const claim = await retry(() => discovery.claim({ clusterId, nodeId: nodeId() }, signal), {
-      maxMs: claimBackoffMaxMs, signal, onFailure,
+    const list = this.#peerList
+    const awaited = list === null ? `${discovery.name} discovery` : 'the other nodes'
+    const onFailure = ({ message }: Error): void => this.#waiting(`waiting for ${awaited}: ${message}`)
+    const claim = await retry(() => list?.claim(signal) ?? discovery.claim({ clusterId, nodeId: nodeId() }, signal), {
+      maxMs: list === null ? claimBackoffMaxMs : peerListBackoffMaxMs, signal, onFailure,
     })
     if (claim.forms) {
       await formCluster(log, nodeId(), { clusterId, version: clusterVersionMax })

@@ -96,7 +96,7 @@ async function askAll (
   if (clusters.size > 1) {
     // Joining cannot be undone, so the operator must choose.
     const found = [...clusters].map(([id, address]) => `${id} at ${address}`).join(', ')
-    reasons.push(`the nodes belong to different clusters (${found}); list only nodes of one cluster in CHANGEWELL_JOIN`)
+    reasons.push(`the nodes belong to different clusters (${found}); list only nodes of one cluster in CHANGEWELL_JOIN or CHANGEWELL_PEERS`)
     return null
   }
   for (const member of members) {

@@ -8,6 +8,8 @@ export interface Identity {
   clusterId: string | null
   /** Random id of the process. Distinguishes two processes with the same node id. */
   instance: string
+  /** The instance that this node allows to form the cluster. See `PeerList`. */
+  founder?: string
 }
 
 export type Identify = (peerAddress: string) => Promise<Identity>

@@ -113,6 +113,7 @@ export class InboundConnections {
     const host = hostOf(hello.address ?? addressOf(hello.from))
     const reason = mismatch(socket, { id: hello.from, host })
     if (reason !== null) return { code: 'wrong-certificate', reason }
+    if (clusterId() !== null && clusterId() !== hello.clusterId) this.#options.onOtherCluster(hello)
     return checkHello(hello, { versions, clusterId: clusterId(), nodeId: nodeId(), checkPeer })
   }
 

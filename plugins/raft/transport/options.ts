@@ -2,7 +2,7 @@ import type { Socket } from 'node:net'
 import type { FastifyBaseLogger } from 'fastify'
 import { supportedClusterVersion } from '../../../model/cluster-version.ts'
 import type { Message, NodeId } from '../core/index.ts'
-import { protocolVersions, type CheckPeer, type PeerRejection, type Versions } from './handshake.ts'
+import { protocolVersions, type CheckPeer, type Hello, type PeerRejection, type Versions } from './handshake.ts'
 import { connectWithoutTls, type Connect, type PeerClaim } from './security.ts'
 
 export interface TransportOptions {
@@ -35,6 +35,8 @@ export interface TransportOptions {
   onAddress: (id: NodeId, address: string) => void
   /** Called when a peer rejects this node, unless the previous rejection had the same reason. */
   onRejected: (id: NodeId, rejection: PeerRejection) => void
+  /** Called for each handshake of a node that has a valid certificate, but belongs to another cluster. */
+  onOtherCluster?: (hello: Hello) => void
   /** Handles a request. If the handler throws, the peer receives the error message. */
   onRequest: (from: NodeId, method: number, body: Buffer) => Promise<Buffer>
   log: FastifyBaseLogger
@@ -81,6 +83,7 @@ export const defaults = {
   backoffMaxMs: 2000,
   onConnected: () => {},
   onClock: () => {},
+  onOtherCluster: () => {},
   connect: connectWithoutTls,
   mismatch: () => null,
 }
