@@ -1,3 +1,4 @@
+import type { Risk } from '../model/risk.ts'
 import type { Health, Member } from './responses.ts'
 
 export interface Node extends Omit<Member, 'role' | 'state'> {
@@ -10,6 +11,8 @@ export interface Node extends Omit<Member, 'role' | 'state'> {
   health: Health | null
   /** Digests of the authentication files by setting. Visible only to callers with the admin role. */
   authFiles?: Record<string, string> | undefined
+  /** Visible only to callers with the admin role. */
+  risks?: Risk[] | undefined
 }
 
 export interface Fault {

@@ -3,6 +3,7 @@ import { numberText } from '../../lib/amounts.ts'
 import { conditionOf, gapsOf, type ConsumerList } from '../../model/consumer.ts'
 import { isWithin } from '../../model/names.ts'
 import { findFaults } from '../../presentation/cluster-faults.ts'
+import { listRisks } from '../../presentation/cluster-risks.ts'
 import type { Tenant, TenantPage } from '../../presentation/responses.ts'
 import { ApiError, get } from '../api/call.ts'
 import { useCaller } from '../api/caller.ts'
@@ -149,7 +150,8 @@ function GitNotice ({ value, error, roots }: Loaded<GitComparison | undefined> &
 /** Sends an administrator to Operations if a node has a problem. */
 function ClusterFaults () {
   const { value } = useLoaded((signal) => readCluster({ admin: true }, signal), [], updateSeconds)
-  const [fault] = value === undefined ? [] : findFaults(value.cluster.leader, value.nodes)
+  if (value === undefined) return null
+  const [fault] = [...findFaults(value.cluster.leader, value.nodes), ...listRisks(value.nodes)]
   if (fault === undefined) return null
   return <Notice kind='warning'><b>{fault.problem}</b> <a class='inline' href={link(['operations'])}>Show the nodes</a></Notice>
 }

@@ -60,8 +60,12 @@ export async function openProvider (settings: DiscoverySettings, logger: Discove
   return await openChecked(name, () => open({ settings: options, logger }))
 }
 
+export function isModulePath (name: string): boolean {
+  return /^\.{0,2}\//.test(name)
+}
+
 async function load (name: string): Promise<OpenProvider> {
-  const isPath = /^\.{0,2}\//.test(name)
+  const isPath = isModulePath(name)
   let module: { default?: unknown }
   try {
     module = await import(isPath ? pathToFileURL(resolve(name)).href : name) as { default?: unknown }

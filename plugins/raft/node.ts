@@ -42,7 +42,7 @@ import { connectOf } from './transport/security.ts'
  */
 const instanceProbeMs = 1000
 
-/** Timeout for asking the leader about the members. */
+/** Timeout for asking another node for a report. */
 const reportTimeoutMs = 1000
 
 const rolePollMs = 20
@@ -95,7 +95,7 @@ export class RaftNode implements Consensus {
       addressOf,
       member: () => database.nodes.get(this.#nodeId),
     })
-    this.#identify = (peerAddress) => identify(peerClient, peerAddress)
+    this.#identify = (peerAddress, timeoutMs) => identify(peerClient, peerAddress, timeoutMs)
     this.#bootstrap = new ClusterBootstrap({
       ...options,
       peerClient,
@@ -323,6 +323,11 @@ export class RaftNode implements Consensus {
     const known = new Map(report.members.map(({ id, matchIndex, entriesBehind, peer }) => (
       [id, { matchIndex, entriesBehind, peer }])))
     return { reportedBy: report.reportedBy, members: members.map((member) => ({ ...member, ...known.get(member.id) })) }
+  }
+
+  /** Calls a peer on a new connection. Rejects with PeerCallError if that fails. */
+  async probe (peerAddress: string): Promise<void> {
+    await this.#identify(peerAddress, reportTimeoutMs)
   }
 
   /** The leader passes each write through all gates. */

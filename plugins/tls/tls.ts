@@ -3,6 +3,7 @@ import type { TlsOptions } from 'node:tls'
 import type { Bundle } from './bundle.ts'
 import { altNamesOf, daysLeft, formatDate, subjectOf } from './certificates.ts'
 import { Credentials, type LoadResult } from './credentials.ts'
+import { expiresSoon } from './expiry.ts'
 import { PeerTls } from './peer-tls.ts'
 import { ReplicaQueue } from '../connections/replica-queue.ts'
 import { tlsFilesOf, type TlsSettings } from './settings.ts'
@@ -11,11 +12,6 @@ import { tlsFilesOf, type TlsSettings } from './settings.ts'
 const pollMs = 1000
 
 const dayMs = 86_400_000
-
-/**
- * A certificate causes a warning when it expires in less than 30 days and has less than a quarter of its validity left.
- */
-const warnDays = 30
 
 /** The TLS settings or files are invalid. The message lists all faults. */
 export class TlsConfigError extends Error {
@@ -154,9 +150,8 @@ export class Tls {
   #warnOfExpiry (): void {
     for (const { use, certificates } of this.#all) {
       for (const { kind, certificate } of certificates) {
+        if (!expiresSoon(certificate)) continue
         const days = daysLeft(certificate)
-        const validityDays = (Date.parse(certificate.validTo) - Date.parse(certificate.validFrom)) / dayMs
-        if (days >= Math.min(warnDays, validityDays / 4)) continue
         const subject = subjectOf(certificate)
         const expires = formatDate(certificate.validTo)
         this.#log.warn({ use, kind, subject, days, expires }, days < 0 ? 'certificate has expired' : 'certificate expires soon')

@@ -5,6 +5,7 @@ import type { NameResolver } from '../../discovery/names.ts'
 import { openProvider } from '../../plugins/discovery/open-provider.ts'
 import { PeerList } from '../../plugins/raft/membership/peer-list.ts'
 import type { Identity } from '../../plugins/raft/transport/identity.ts'
+import { matches } from '../support/matches.ts'
 
 interface Setup {
   /** The list of each running new node, by its host. */
@@ -69,7 +70,7 @@ test('forms no cluster in doubt, and says why', async (t) => {
   for (const [setup, reason] of cases) {
     const results = await decide(setup)
     t.notOk(results.includes('forms'))
-    t.match(results[0], reason)
+    matches(t, results[0], reason)
   }
 })
 

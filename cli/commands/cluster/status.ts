@@ -12,6 +12,7 @@ import { nullIfRefused, openCall, RejectedError, type Call } from '../../api/cal
 import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
 import { healthAt } from './health-at.ts'
 import { findFaults, notMember, type Fault, type Node } from '../../../presentation/cluster-faults.ts'
+import { describeNoProblems, listRisks } from '../../../presentation/cluster-risks.ts'
 import { describeTolerance } from '../../../presentation/cluster-tolerance.ts'
 import { faultToleranceOf } from '../../../model/fault-tolerance.ts'
 import { describeUpgrade, findUpgrade } from '../../../presentation/cluster-upgrade.ts'
@@ -21,7 +22,8 @@ import { findConsumerFaults } from '../../../presentation/consumer-faults.ts'
 export default function status (command: Command): void {
   addNodeOptions(command)
     .description('Shows every node of the cluster, how many more failures it tolerates, and the state of an upgrade. Explains how to fix problems. ' +
-      'The exit code is 1 if the cluster has a problem, but not if only an instance has one. ' +
+      'Also names risks, such as an expiring certificate or a file that would stop the next start. ' +
+      'The exit code is 1 if the cluster has a problem, but not for a risk or the problem of an instance. ' +
       'Cells are empty if the node does not respond, or if your credentials lack the admin role.')
     .option('--json', 'Print JSON')
     .action(run)
@@ -29,6 +31,7 @@ export default function status (command: Command): void {
 Examples:
   changewell status
   changewell status --json | jq .faults
+  changewell status --json | jq -e '.risks == []'
   changewell status --json | jq .faultTolerance`)
 }
 
@@ -38,19 +41,22 @@ async function run ({ url, json }: NodeOptions): Promise<void> {
   const cluster = (await call<Cluster>('GET', '/cluster')).body
   const nodes = await nodesOf(call, url, cluster)
   const faults = [...urlFaults, ...findFaults(cluster.leader, nodes)]
+  const risks = listRisks(nodes)
   const faultTolerance = toleranceOf(cluster, nodes)
   const { clusterVersion, upgrade } = findUpgrade(cluster, nodes)
   // A removed node hears from no consumer.
   const list = nodes.some(({ state }) => state === notMember) ? null : await consumersOf(call)
   const noun = json ? 'consumer' : instanceNoun(stderr)
   const consumers = list && { counts: list.counts, faults: findConsumerFaults(list, noun) }
-  if (json) printJson({ leader: cluster.leader, nodes, faults, faultTolerance, clusterVersion, upgrade, consumers })
+  const { leader } = cluster
+  if (json) printJson({ leader, nodes, faults, risks, faultTolerance, clusterVersion, upgrade, consumers })
   else {
-    print(cluster.leader, nodes, faults)
+    print(leader, nodes, faults)
     // Scripts use the rows and the exit code to decide whether the cluster works.
-    for (const { problem, solution } of consumers?.faults ?? []) stderr.write(`\n${escapeLine(problem)}\n${solution}\n`)
-    if (stdout.isTTY && faults.length === 0 && (consumers?.faults.length ?? 0) === 0) {
-      stdout.write(`\n${styled('green', 'No problems found.')}${consumers === null ? ' The instances were not checked.' : ''}\n`)
+    const warnings = [...risks, ...consumers?.faults ?? []]
+    for (const { problem, solution } of warnings) stderr.write(`\n${escapeLine(problem)}\n${solution}\n`)
+    if (stdout.isTTY && faults.length === 0 && warnings.length === 0) {
+      stdout.write(`\n${styled('green', describeNoProblems(nodes, consumers !== null))}\n`)
     }
     if (faultTolerance !== null) printTolerance(faultTolerance, faults)
     // An upgrade is not a problem, so scripts get the same rows and exit code during an upgrade.
@@ -62,12 +68,12 @@ async function run ({ url, json }: NodeOptions): Promise<void> {
 
 async function nodesOf (call: Call, url: string, cluster: Cluster): Promise<Node[]> {
   const { id: ownId, clusterId, members } = cluster
-  const reports = await reportsOf(call, cluster)
+  const reports = await reportsOf(call)
   const protocol = url.startsWith('https:') ? 'https:' : 'http:'
   const nodes = await Promise.all(members.map(async (member): Promise<Node> => {
     const { id, apiAddress, reachable } = member
-    const { health = null, authFiles } = reports.get(id) ?? {}
-    const node = { ...member, url: apiAddress === '' ? '' : `${protocol}//${apiAddress}`, health, authFiles }
+    const { health = null, authFiles, risks } = reports.get(id) ?? {}
+    const node = { ...member, url: apiAddress === '' ? '' : `${protocol}//${apiAddress}`, health, authFiles, risks }
     if (id === ownId) return { ...node, health: await healthOf(call) }
     const hasLostAddress = reachable === false &&
       members.some((other) => other.reachable && other.apiAddress === apiAddress)
@@ -84,10 +90,9 @@ async function nodesOf (call: Call, url: string, cluster: Cluster): Promise<Node
  * Asks the members through the responding node, because this machine often cannot connect to them. Returns an empty map
  * if the caller lacks the admin role, or if the node is too old.
  */
-async function reportsOf (call: Call, { members }: Cluster): Promise<Map<string, ClusterHealth['nodes'][number]>> {
-  if (members.length < 2) return new Map()
+async function reportsOf (call: Call): Promise<Map<string, ClusterHealth['nodes'][number]>> {
   const answer = await call<ClusterHealth>('GET', '/cluster/health').catch(nullIfRefused)
-  return new Map(answer?.body.nodes.map((report) => [report.id, report]))
+  return new Map(answer?.body?.nodes.map((report) => [report.id, report]))
 }
 
 /** Returns null if writes fail, or if the caller cannot see the health of the members. */

@@ -1,5 +1,6 @@
 import { useRef } from 'preact/hooks'
 import { findFaults } from '../../../presentation/cluster-faults.ts'
+import { describeNoProblems, listRisks } from '../../../presentation/cluster-risks.ts'
 import { describeTolerance } from '../../../presentation/cluster-tolerance.ts'
 import { describeUpgrade, findUpgrade } from '../../../presentation/cluster-upgrade.ts'
 import type { ConsumerList } from '../../../model/consumer.ts'
@@ -54,10 +55,15 @@ export function ClusterSection () {
 
   const { cluster, nodes, metrics } = value
   const { faultTolerance = null } = cluster
-  const faults = [...findFaults(cluster.leader, nodes), ...consumers == null ? [] : findConsumerFaults(consumers)]
+  const faults = [
+    ...findFaults(cluster.leader, nodes),
+    ...listRisks(nodes),
+    ...consumers == null ? [] : findConsumerFaults(consumers),
+  ]
   const { clusterVersion, upgrade } = findUpgrade(cluster, nodes)
   const isChecked = nodes.every(({ health }) => health !== null) && consumers !== undefined && error === undefined
-  const expiring = samplesOf(metrics, 'changewell_tls_expiry_days').filter((sample) => sample.value < expiryDaysMin)
+  // Only administrators get the risks, which include the certificates.
+  const expiring = samplesOf(caller.admin ? '' : metrics, 'changewell_tls_expiry_days').filter((sample) => sample.value < expiryDaysMin)
   return (
     <>
       <Failure error={error} />
@@ -78,7 +84,7 @@ export function ClusterSection () {
         </Notice>
       ))}
       {isChecked && faults.length === 0 && expiring.length === 0 && (
-        <Notice kind='good'>No problems found.{consumers === null && ' The instances were not checked.'}</Notice>
+        <Notice kind='good'>{describeNoProblems(nodes, consumers !== null)}</Notice>
       )}
       <div class='tiles'>
         <Chart label='Changes' unit='per second' values={ratesOf(points.current, 'revision')} />

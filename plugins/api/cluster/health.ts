@@ -1,9 +1,11 @@
 import type { FastifyInstance } from 'fastify'
 import { firstClusterVersion } from '../../../model/cluster-version.ts'
+import type { Risk } from '../../../model/risk.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import type { Static } from 'typebox'
 import { Health, healthOf } from '../health/report.ts'
 import { problems } from '../../http/route-schemas.ts'
+import { riskFinder } from './risks/index.ts'
 import { exampleMember, nodeId } from './schemas.ts'
 
 /** Time after which a node counts as not responding */
@@ -14,6 +16,11 @@ export const clusterHealth = Type.Object({
     id: nodeId,
     health: Type.Union([Health, Type.Null()], { description: 'Response of `GET /health` on this node. Null if the node does not respond to this node.' }),
     authFiles: Type.Optional(Type.Record(Type.String(), Type.String(), { description: 'Digest of each authentication file that the node has loaded, by the name of its setting. Absent if the node does not respond, or runs an older release.' })),
+    risks: Type.Optional(Type.Array(Type.Object({
+      problem: Type.String({ description: 'The cause, for people to read.' }),
+      solution: Type.String({ description: 'How to remove the cause.' }),
+      date: Type.Optional(Type.String({ format: 'date-time', description: 'Time of the expiry. Absent if the harm starts with a restart.' })),
+    }), { description: 'Conditions that will stop the node or its users at the next restart, or within 30 days. Absent if the node does not respond in time, or runs an older release.' })),
   }), { description: 'Members of the cluster.' }),
 }, { examples: [{ nodes: [{ id: exampleMember.id, health: null }] }] })
 
@@ -22,13 +29,14 @@ export function clusterHealthRoute (app: FastifyInstance, version: string): void
   const { raft } = app
   raft.leaderQueries.handleOnNode('health', () => healthOf(app, version))
   raft.leaderQueries.handleOnNode('auth-files', () => app.access.fileDigests())
+  raft.leaderQueries.handleOnNode('risks', riskFinder(app))
   app.get('/cluster/health', {
     config: { role: 'admin' },
     logLevel: 'warn',
     schema: {
       operationId: 'getClusterHealth',
       summary: 'Get the health of all nodes',
-      description: 'Returns the version, the disk space and the result of each health check for every member of the cluster.',
+      description: 'Returns the version, the disk space, the risks and the result of each health check for every member of the cluster.',
       tags: ['cluster'],
       response: { 200: clusterHealth, ...problems },
     },
@@ -36,10 +44,12 @@ export function clusterHealthRoute (app: FastifyInstance, version: string): void
     nodes: await Promise.all(raft.members.map(async ({ id }) => {
       const ask = <Answer>(name: string): Promise<Answer | null> => (
         raft.leaderQueries.askNode(id, name, timeoutMs).catch(() => null) as Promise<Answer | null>)
-      const [health, authFiles] = await Promise.all([ask<Static<typeof Health>>('health'), ask<Record<string, string>>('auth-files')])
+      const [health, authFiles, risks] = await Promise.all([
+        ask<Static<typeof Health>>('health'), ask<Record<string, string>>('auth-files'), ask<Risk[]>('risks'),
+      ])
       // A node of version 1 does not state its version, but the response requires it.
       if (health !== null) health.clusterVersionMax ??= firstClusterVersion
-      return { id, health, ...(authFiles !== null && { authFiles }) }
+      return { id, health, ...(authFiles !== null && { authFiles }), ...(risks !== null && { risks }) }
     })),
   }))
 }

@@ -69,7 +69,7 @@ export class LeaderQueries {
   async respond (body: Buffer): Promise<Buffer> {
     const { name, query } = JSON.parse(body.toString()) as { name: string, query?: unknown }
     const nodeHandler = this.#nodeHandlers.get(name)
-    if (nodeHandler !== undefined) return Buffer.from(JSON.stringify({ result: nodeHandler(query) }))
+    if (nodeHandler !== undefined) return Buffer.from(JSON.stringify({ result: await nodeHandler(query) }))
     try {
       return Buffer.from(JSON.stringify({ result: await this.#run(name, query) }))
     } catch (error) {

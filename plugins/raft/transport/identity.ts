@@ -12,7 +12,7 @@ export interface Identity {
   founder?: string
 }
 
-export type Identify = (peerAddress: string) => Promise<Identity>
+export type Identify = (peerAddress: string, timeoutMs?: number) => Promise<Identity>
 
 /** Timeout for identifying a node. A longer timeout would not help if a firewall drops the request. */
 const identifyTimeoutMs = 3000
