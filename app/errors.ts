@@ -329,8 +329,8 @@ export const errors: ErrorTable = {
     title: 'Revision no longer available',
     detail: ({ revision, oldest, previous }) => `The values at revision ${revision} are no longer available, because old changes were ` +
       'removed from the history. ' + (previous === undefined
-      ? `The oldest available revision is ${oldest}.`
-      : `This revision may be part of an atomic write. Use ${previous} for the state before it, or ${oldest} for the state after it.`),
+        ? `The oldest available revision is ${oldest}.`
+        : `This revision may be part of an atomic write. Use ${previous} for the state before it, or ${oldest} for the state after it.`),
     example: { revision: 120, oldest: 4999 },
   },
   TIME_TRIMMED: {
@@ -626,8 +626,8 @@ export const errors: ErrorTable = {
   TOO_MANY_READERS: {
     status: 429,
     title: 'Too many readers',
-    detail: ({ setting, limit }) => `This node has reached its limit of ${count(limit, 'reader')} (${setting}). Retry later, use ` +
-      'another node, or raise the limit.',
+    detail: ({ setting, limit, openFilesMax }) => `This node has reached its limit of ${count(limit, 'reader')} (${setting}). Retry later, use ` +
+      `another node, or raise the limit${openFilesMax === undefined ? '' : ` of ${openFilesMax} open files, which has lowered this setting`}.`,
     headers: () => retryAfter(1),
     example: { setting: 'CHANGEWELL_STREAMS_MAX', limit: 12_000 },
   },

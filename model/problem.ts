@@ -165,7 +165,7 @@ export interface Problems {
    */
   SHARE_EXCEEDED: { resource: string, limit: number, remedy: string, retryAfterSeconds?: number }
   MOVE_REFUSED: { reason: string }
-  TOO_MANY_READERS: { setting: string, limit: number }
+  TOO_MANY_READERS: { openFilesMax?: number, setting: string, limit: number }
   TOO_MANY_WRITES: { limit: number }
   TOO_MUCH_UNCOMMITTED: { limitBytes: number }
   TOO_MANY_WAITERS: { limit: number }
