@@ -24,7 +24,7 @@ Examples:
   changewell tokens rotate deploy --overlap 1d --expires 90d
   changewell tokens revoke deploy`)
 
-  addNodeCommand(command, 'list', 'List the tokens that you manage', true).action(list)
+  addNodeCommand(command, 'list', 'List the tokens that you manage. An expired token stays in the list for seven days.', true).action(list)
   addRightsOptions(addNodeCommand(command, 'create', 'Create a token, and print its secret'))
     .argument('<name>', 'Name of the token, such as deploy')
     .addOption(durationOption('--expires <duration>', 'Lifetime, such as 12h or 90d (default: as long as you can grant rights)', lifetimes))

@@ -49,6 +49,13 @@ export class Permissions {
     this.#credentials = new WeakMap()
   }
 
+  /** Call this regularly. The expiry of a token changes no epoch, and the end of a certificate is unknown here. */
+  forgetEnded (): void {
+    const { now } = this.trust
+    for (const [hash, { expiresAt }] of this.#tokens) if (expiresAt <= now) this.#tokens.delete(hash)
+    this.#local.clear()
+  }
+
   /** Names the issuer that this node accepts although the records do not contain it. */
   setPodIssuer (name: string | null): void {
     this.#podIssuer = name

@@ -68,7 +68,11 @@ async function jwt (app: FastifyInstance, { podIssuer }: JwtOptions): Promise<vo
   app.decorate('jwt', verifier)
   labeledGauge(app.metrics.registry, 'changewell_issuer_up', '0 if the last attempt to load the keys of an issuer has failed', ['issuer'], () => (
     [...verifier.issuers.values()].map(({ name, keyCache }) => [{ issuer: name }, Number(keyCache.failure === null)])))
-  const timer = setInterval(() => verifier.refreshKeys(), refreshIntervalMs).unref()
+  const timer = setInterval(() => {
+    verifier.forgetEnded()
+    permissions.forgetEnded()
+    void verifier.refreshKeys()
+  }, refreshIntervalMs).unref()
   app.addHook('preClose', async () => {
     clearInterval(timer)
     verifier.close()

@@ -114,6 +114,11 @@ export class JwtVerifier {
     return found !== undefined && this.now < found.expiresAt && found.isValid() ? found : null
   }
 
+  /** Call this regularly. A new token displaces only the oldest ones, and those can have the longest lifetime. */
+  forgetEnded (): void {
+    for (const token of this.#cache.keys()) if (this.cached(token) === null) this.#forget(token)
+  }
+
   /** @throws InvalidToken, ExpiredToken; Problem ISSUER_UNAVAILABLE */
   async verify (token: string): Promise<Credential> {
     const { header, payload } = await decode(withoutAppendedClaims(token))
