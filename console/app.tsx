@@ -67,6 +67,7 @@ export function App () {
     if (location.hash === signInLink) location.hash = link([])
     loadCaller()
   }
+  const offersSignIn = caller?.permissive ? !hasCredentials() : caller?.identity === null && !caller.admin
   const needsSignIn = error instanceof ApiError && error.status === 401
   return (
     <>
@@ -79,7 +80,7 @@ export function App () {
           {caller === undefined && <a href='documentation' class='wide'>API</a>}
           {caller?.identity != null && <span class='identity'>{caller.identity}</span>}
           {hasCredentials() && !needsSignIn && <button class='quiet' onClick={() => signIn(null)}>Sign out</button>}
-          {caller?.identity === null && !caller.admin && <a href={signInLink}>Sign in</a>}
+          {offersSignIn && <a href={signInLink}>Sign in</a>}
         </div>
       </header>
       <main>

@@ -3,6 +3,11 @@ import type { CommitFields } from './commit.ts'
 import type { Person } from './person.ts'
 import type { RecipientRecord } from './sealed/recipient.ts'
 
+/** The modes of access control, in their only order. Every caller has all permissions before the last one. */
+export const accessModes = ['off', 'permissive', 'enforced'] as const
+
+export type AccessMode = typeof accessModes[number]
+
 /** A set of rights. */
 export interface Grant {
   /**
@@ -130,7 +135,8 @@ export interface RecipientChange {
 
 export type AccessChange =
   RecipientChange |
-  { action: 'auth-enable' | 'token-create' | 'token-rotate', token: TokenRecord } |
+  { action: 'auth-enable' | 'auth-enable-permissive' | 'token-create' | 'token-rotate', token: TokenRecord } |
+  { action: 'auth-enforce' } |
   { action: 'token-revoke' | 'issuer-delete', name: string } |
   /** Deletes those of the tokens that have ended. Only the leader proposes this change. */
   { action: 'token-expire', names: string[] } |
@@ -143,7 +149,7 @@ export type AccessChange =
 
 export const accessActions: ReadonlyArray<AccessChange['action']> = [
   'auth-enable', 'token-create', 'token-rotate', 'token-revoke', 'rule-set', 'rule-delete', 'issuer-set', 'issuer-delete',
-  'login-key-create', 'token-expire', 'recipient-add', 'recipient-delete',
+  'login-key-create', 'token-expire', 'recipient-add', 'recipient-delete', 'auth-enable-permissive', 'auth-enforce',
 ]
 
 export const auditActions = [

@@ -18,6 +18,7 @@ export const supportedClusterVersion = 6
 function versionFor (draft: CommandDraft): number {
   // Only `VersionRaiser` can raise the version, because it does not pass this check.
   if (draft.kind === 'cluster-version') return draft.version
+  if (draft.kind === 'access' && ['auth-enable-permissive', 'auth-enforce'].includes(draft.change.action)) return 6
   if (draft.kind === 'write' && draft.mark?.deletes === true) return 5
   if (draft.kind === 'write' && describesClusterStep(draft)) return 5
   if (draft.kind === 'write' && storesWithdrawal(draft)) return 5

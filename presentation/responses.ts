@@ -41,6 +41,7 @@ import type { setResult } from '../plugins/api/schemas/put.ts'
 import type { list as tenants } from '../plugins/api/tenants.ts'
 import type { result } from '../plugins/api/transactions.ts'
 import type { usage } from '../plugins/api/usage.ts'
+import type { authState } from '../plugins/api/access/mode.ts'
 import type { everyone } from '../plugins/api/whoami.ts'
 import type { changePage, writtenKey } from '../plugins/http/route-schemas.ts'
 import type { Responsible } from './author-text.ts'
@@ -112,6 +113,7 @@ export type SlowWrites = Static<typeof slowWrites>
 export type WriteLocks = Static<typeof locksReply>
 export type WriteQueue = Static<typeof queueSchema>
 
+export type AuthState = Static<typeof authState>
 export type Callers = Static<typeof everyone>
 export type Caller = Callers['identities'][number]
 export type TokenPage = Static<typeof tokenPage>

@@ -10,7 +10,7 @@ const parts = { tokens: 'Tokens', rules: 'Rules', audit: 'Audit log' }
 
 /** The tokens of the caller. Rules and the audit log for administrators and auditors. */
 export function AccessPage ({ part = 'tokens' }: { part: string | undefined }) {
-  const { identity, admin, audit } = useCaller()
+  const { identity, admin, audit, permissive } = useCaller()
   return (
     <>
       <div class='heading'>
@@ -23,10 +23,16 @@ export function AccessPage ({ part = 'tokens' }: { part: string | undefined }) {
           </nav>
         )}
       </div>
-      {identity === null && admin && (
+      {permissive && (
+        <Notice kind='warning'>
+          <b>Roles are not enforced yet, so every caller has all permissions.</b> List the missing roles
+          with <code>changewell auth check</code>, and then run <code>changewell auth enforce</code>.
+        </Notice>
+      )}
+      {identity === null && admin && !permissive && (
         <Notice kind='warning'>
           <b>Everyone can administer this cluster without signing in.</b> If authentication is off, switch it on
-          with <code>changewell auth enable</code>.
+          with <code>changewell auth enable</code>. Add <code>--permissive</code> if clients are running.
         </Notice>
       )}
       {part === 'rules' ? <Rules /> : part === 'audit' ? <Audit /> : <Tokens />}

@@ -16,6 +16,7 @@ const caller = Type.Object({
   admin: Type.Boolean({ description: 'True if the caller has the `admin` role.' }),
   metrics: Type.Boolean({ description: 'True if the caller has the `metrics` role.' }),
   ...laterRights,
+  permissive: Type.Optional(Type.Boolean({ description: 'True if the caller has all permissions because roles are not enforced yet.' })),
 }, { examples: [{ identity: 'ann', read: ['acme'], write: ['acme/deployments'], admin: false, metrics: true }] })
 
 export const everyone = Type.Object({
@@ -37,7 +38,7 @@ async function whoami (instance: FastifyInstance): Promise<void> {
     },
   }, async (request) => {
     const { identity, grant } = app.access.of(request)
-    return { identity, ...renderRights(grant) }
+    return { identity, ...renderRights(grant), ...app.access.mode === 'permissive' && { permissive: true } }
   })
 
   app.get('/access', {

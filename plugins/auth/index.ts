@@ -1,9 +1,11 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
-import { secretPrefix } from '../../model/access.ts'
+import { secretPrefix, type AccessMode } from '../../model/access.ts'
 import { Problem } from '../../model/problem.ts'
 import type { CheckedRequest } from '../http/fast-path/index.ts'
-import { Caller, openAccess, type Access, type CallerContext } from './callers/caller.ts'
+import { Caller, type Access, type CallerContext } from './callers/caller.ts'
+import { MissingRoles } from './callers/missing-roles.ts'
+import { OpenAccess, type OpenContext } from './callers/open-access.ts'
 import { Alarm } from './alarm.ts'
 import { Authenticator } from './callers/authenticator.ts'
 import { AuthFiles } from './files/auth-files.ts'
@@ -21,7 +23,10 @@ declare module 'fastify' {
     access: AccessControl
   }
   interface FastifyRequest {
-    /** The permissions of the caller. Null on open routes, and when access control is disabled. */
+    /**
+     * The caller with its own roles; `access.of` returns those that apply. Null on open routes, and without a client
+     * certificate while access control is disabled.
+     */
     caller: Caller | null
   }
 }
@@ -31,6 +36,9 @@ export interface AccessControl {
   readonly isOn: boolean
   /** True if access control is enabled for the whole cluster, and not only by the files of this node. */
   readonly isReplicated: boolean
+  /** A node with files always enforces roles. */
+  readonly mode: AccessMode
+  missingRoles: MissingRoles
   permissions: Permissions
   uses: TokenUses
   routes: readonly RouteWithRule[]
@@ -42,6 +50,8 @@ export interface AccessControl {
    * @throws Problem FORBIDDEN, UNAUTHENTICATED
    */
   recheck: (request: CheckedRequest) => void
+  /** Like `recheck`, but also refuses a caller in permissive mode. */
+  assertOwnRole: (request: CheckedRequest) => void
   /** Returns the permissions of anonymous callers, and of the callers with credentials in files or certificates. */
   list: () => (Grant & { identity: string | null })[]
   /** Calls the listener after each change of credentials or rights. Returns a function that removes the listener. */
@@ -85,9 +95,28 @@ async function auth (app: FastifyInstance): Promise<void> {
     schemes: () => authenticator.schemes,
     onDenied: ({ code }) => { if (code in denied) denied[code as keyof DeniedCounts]++ },
   }
-  const fullAccess = openAccess(isOn)
+  const missingRoles = new MissingRoles(permissions)
+  const openContext: OpenContext = {
+    mode, missingRoles, nameOf: (reference) => database.catalog.tenant(reference)?.name ?? reference,
+  }
   // A request has no caller if it started while access control was disabled.
   const anonymousCaller = new Caller(anonymous, context)
+
+  function mode (): AccessMode {
+    if (hasFiles) return 'enforced'
+    const stored = database.access.mode
+    return stored === 'off' && trust.cluster?.hasJoinedSecured === true ? 'enforced' : stored
+  }
+
+  function recheck (request: CheckedRequest): void {
+    const current = mode()
+    if (current === 'off') return
+    const caller = request.caller ?? anonymousCaller
+    if (current === 'enforced') authorize(caller, request)
+    else if ('raw' in request) authorize(new OpenAccess(caller, request, openContext), request)
+    // Fastify repeats a refused request of the fast path. Its credentials may have become valid since the first one.
+    else authorize(caller.uncounted(), request)
+  }
 
   function recheckReaders (): void {
     for (const listener of listeners) listener()
@@ -95,6 +124,7 @@ async function auth (app: FastifyInstance): Promise<void> {
 
   function onRightsChange (): void {
     permissions.forget()
+    if (mode() === 'enforced') missingRoles.clear()
     recheckReaders()
   }
 
@@ -109,16 +139,17 @@ async function auth (app: FastifyInstance): Promise<void> {
   app.decorate('access', {
     get isOn () { return isOn() },
     get isReplicated () { return isReplicated() },
+    get mode () { return mode() },
+    missingRoles,
     routes,
     permissions,
     uses: context.uses,
-    of: (request) => isOn() ? request.caller ?? anonymousCaller : fullAccess,
-    recheck ({ caller, routeOptions, params }) {
-      if (!isOn()) return
-      const rule = routeOptions.config as Partial<RouteRule>
-      // A request for an unknown route has no rule.
-      if (rule.role !== undefined && rule.role !== 'open') (caller ?? anonymousCaller).authorize(rule as RouteRule, params)
+    of (request) {
+      const caller = request.caller ?? anonymousCaller
+      return mode() === 'enforced' ? caller : new OpenAccess(caller, request, openContext)
     },
+    recheck,
+    assertOwnRole (request) { if (isOn()) authorize(request.caller ?? anonymousCaller, request) },
     list () {
       if (!isOn()) return [{ identity: null, ...allRights }]
       const inRules = [...database.access.rules.keys()].flatMap((subject) => localIdentity(subject) ?? [])
@@ -139,6 +170,7 @@ async function auth (app: FastifyInstance): Promise<void> {
     allowedHosts, listenHost: tlsCert === '' ? host : httpHost, isAllowedOrigin: app.cors.isAllowed,
   })
   if (hasFiles) await openFiles(app, files)
+  else if (mode() === 'permissive') app.log.warn('access control is permissive, run: changewell auth enforce')
   else if (isOn()) app.log.info('access control enabled')
   else logOpenAccess(app)
   addAuthHooks(app, authenticator, context)
@@ -149,6 +181,12 @@ async function auth (app: FastifyInstance): Promise<void> {
     denied.HOST_NOT_ALLOWED++
     next(problem)
   })
+}
+
+function authorize (caller: Pick<Caller, 'authorize'>, { routeOptions, params }: CheckedRequest): void {
+  const rule = routeOptions.config as Partial<RouteRule>
+  // A request for an unknown route has no rule.
+  if (rule.role !== undefined && rule.role !== 'open') caller.authorize(rule as RouteRule, params)
 }
 
 async function openFiles (app: FastifyInstance, files: AuthFiles): Promise<void> {
@@ -173,7 +211,8 @@ function addAuthHooks (app: FastifyInstance, authenticator: Authenticator, conte
     else start()
 
     function start (): void {
-      if (!access.isOn || isOpen(request)) return next()
+      // A stream with a certificate can still be open when authentication is switched on.
+      if ((!access.isOn && request.clientCertificate === null) || isOpen(request)) return next()
       let principal
       try {
         principal = authenticator.identify(request)
@@ -186,12 +225,14 @@ function addAuthHooks (app: FastifyInstance, authenticator: Authenticator, conte
     }
 
     function accept (found: Principal): void {
-      if (found.identity !== null) request.log = request.log.child({ identity: found.identity })
+      if (found.identity !== null && access.isOn) request.log = request.log.child({ identity: found.identity })
       request.caller = new Caller(found, context)
       next()
     }
 
     function reject (error: Error): void {
+      // The client may have sent these credentials while the cluster ignored them.
+      if (error instanceof Problem && access.mode === 'permissive') return accept(anonymous)
       if (error instanceof Problem) context.onDenied(error)
       next(error)
     }

@@ -53,7 +53,7 @@ async function replicatedAccess (app: FastifyInstance): Promise<void> {
 
   async function attempt<Change extends AccessChange> (request: FastifyRequest, plan: () => Change): Promise<Change> {
     await raft.readBarrier()
-    access.recheck(request)
+    access.assertOwnRole(request)
     // Otherwise, any caller could prepare its own access for the time when authentication is on.
     if (!access.isOn && request.routeOptions.config.enablesAuth !== true) throw new Problem('AUTH_NOT_ENABLED', { command: 'changewell auth enable' })
     const change = plan()
@@ -81,13 +81,15 @@ async function replicatedAccess (app: FastifyInstance): Promise<void> {
 
   // A node that is behind may not know yet that authentication is on.
   raft.checkForwarded((draft) => {
-    const role = database.access.isEnabled ? anonymousRole(draft) : null
+    const role = database.access.mode === 'enforced' ? anonymousRole(draft) : null
     if (role === null || access.permissions.ofLocal(null).rights.has(role)) return null
     return new Problem('UNAUTHENTICATED', { reason: `anonymous callers do not have the ${role} role`, schemes: ['Bearer'] })
   })
 
   // A node with files identifies pods before the cluster has its first rule.
   const needsTrust = (): boolean => app.config.authServiceAccounts ? access.isOn : access.isReplicated
+  // Roles can be enforced before the first periodic renewal.
+  database.onAccessChange(() => { if (access.mode === 'permissive') void trust.renew() })
   let hadTrust = false
   const stops = [
     repeat(trustIntervalMs, async () => { if (needsTrust()) await trust.renew() }),

@@ -2,12 +2,12 @@ import { Problem } from '../../model/problem.ts'
 import type { Authored, ExpiringKey, Outcome, CommandDraft } from '../../model/types.ts'
 import type { Database, ExpiryNews } from '../../storage/database/database.ts'
 import { readExpiringKeys } from '../../storage/read/expiry.ts'
-import { isHeldBy } from '../../storage/rows/leases.ts'
+import { isUsableBy } from '../../storage/rows/leases.ts'
 import type { LeaderTime } from '../raft/runtime/expiry-clock.ts'
 import { LeaseTimers } from './lease-timers.ts'
 
 export interface ExpirerOptions {
-  database: Pick<Database, 'leases' | 'settings' | 'store' | 'cache' | 'expiryClock' | 'onExpiryNews'>
+  database: Pick<Database, 'access' | 'leases' | 'settings' | 'store' | 'cache' | 'expiryClock' | 'onExpiryNews'>
   /** Returns null until this node is the leader and has applied an entry of its term, and again after this term. */
   leaderTime: () => LeaderTime | null
   /** Resolves when this node has applied the command. */
@@ -83,7 +83,7 @@ export class Expirer {
     for (;;) {
       const { clock } = this.#leading(term)
       const lease = this.#options.database.leases.byId.get(id)
-      if (lease === undefined || !isHeldBy(lease, caller)) throw new Problem('LEASE_NOT_FOUND', { lease: id })
+      if (lease === undefined || !isUsableBy(lease, caller, this.#options.database.access)) throw new Problem('LEASE_NOT_FOUND', { lease: id })
       if (!term.timers.ended.has(id)) {
         term.timers.extend(lease, clock)
         if (lease.term === term.term) return lease.ttlSeconds

@@ -7,7 +7,7 @@ import type { Rights } from '../auth/rights/rights.ts'
 /** Describes the caller, so that its rights can be checked again after the request. */
 export function describeAuthor ({ access, database }: FastifyInstance, request: FastifyRequest): ProposalAuthor {
   const principal = request.caller?.principal
-  if (principal === undefined || principal.kind === 'anonymous') return { roots: [] }
+  if (!access.isOn || principal === undefined || principal.kind === 'anonymous') return { roots: [] }
   const { identity } = principal
   return {
     identity,
@@ -25,7 +25,7 @@ export function peopleOf ({ people, roots, actor }: ProposalAuthor): Person[] {
 
 /** Says why the author of a proposal could no longer make it, or returns null. */
 export function authorRefusal (access: AccessControl, record: ProposalRecord): string | null {
-  if (!access.isOn) return null
+  if (access.mode !== 'enforced') return null
   const { author: { identity = 'an anonymous caller' }, needsApproval, scope } = record
   const rights = rightsOf(access, record)
   if (typeof rights === 'string') return `the token of its author, ${identity}, ${rights}`

@@ -42,6 +42,7 @@ export function accessEffects (
   if (change.action === 'token-expire') return expiryEffects(records, change.names, timestamp)
   if ('recipient' in change) return recipientEffects(records, change)
   if (!isCurrent(records, command)) throw new Problem('ACCESS_CHANGED', { epoch: records.epoch })
+  if (change.action === 'auth-enforce' && records.mode !== 'permissive') return { puts: [], deletes: [], events: [] }
   const effects = effectsOf(records, change, version)
   const isCreation = change.action === 'token-create'
   if (version < 3 && isCreation && (lastAuditId + 1) % sweepInterval === 0) sweep(records, timestamp, effects)
@@ -50,8 +51,14 @@ export function accessEffects (
   if (keepsRights || change.action === 'login-key-create') return effects
   const epoch = records.epoch + 1
   const changesRules = version >= 3 && !change.action.startsWith('token-')
-  effects.puts.push({ access: { epoch, rulesEpoch: changesRules ? epoch : records.rulesEpoch } })
+  const isPermissive = isPermissiveAfter(records, change)
+  effects.puts.push({ access: { epoch, rulesEpoch: changesRules ? epoch : records.rulesEpoch, isPermissive } })
   return effects
+}
+
+function isPermissiveAfter (records: AccessRecords, { action }: AccessChange): boolean | undefined {
+  if (action === 'auth-enable-permissive') return true
+  return action === 'auth-enforce' ? false : records.isPermissive
 }
 
 /** Returns true if the records that the checks of a command have read are unchanged. */
@@ -70,10 +77,13 @@ function effectsOf (
   const effects = (target: string, details: AuditEvent['details'], puts: AccessItem[], deletes: AccessItem[] = []): AccessEffects => (
     { puts, deletes, events: [{ action, target, details }] })
   switch (change.action) {
+    case 'auth-enforce':
+      return effects('', {}, [])
     case 'auth-enable':
+    case 'auth-enable-permissive':
     case 'token-create': {
       const token = version >= 3 ? withRoot(records, change.token) : change.token
-      if (action === 'auth-enable' && records.isEnabled) throw new Problem('AUTH_ALREADY_ENABLED', { command: 'changewell tokens create' })
+      if (action !== 'token-create' && records.isEnabled) throw new Problem('AUTH_ALREADY_ENABLED', { command: 'changewell tokens create' })
       if (records.tokens.has(token.name)) throw new Problem('TOKEN_EXISTS', { name: token.name })
       if (version >= 3) assertPlace(records, token)
       else assertRoom(records.tokens, token.name, 'tokens', tokensMax)
@@ -136,8 +146,9 @@ function expiryEffects (records: AccessRecords, chosen: string[], now: number): 
   const ended = chosen.flatMap((name) => records.tokens.get(name) ?? []).filter((token) => records.hasEnded(token, now))
   const tokens = new Set(ended.flatMap((token) => [token, ...records.descendantsOf(token.name)]))
   if (tokens.size === 0) return { puts: [], deletes: [], events: [] }
+  const { epoch, rulesEpoch, isPermissive } = records
   return {
-    puts: [{ access: { epoch: records.epoch + 1, rulesEpoch: records.rulesEpoch } }],
+    puts: [{ access: { epoch: epoch + 1, rulesEpoch, isPermissive } }],
     deletes: [...tokens].map((token) => ({ token })),
     events: [expiryEvent([...tokens].map(({ name }) => name).sort())],
   }

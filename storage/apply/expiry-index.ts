@@ -4,7 +4,7 @@ import { hasRoom } from '../../model/fairness.ts'
 import type { Authored, Expiry, KeyIds, Operation } from '../../model/types.ts'
 import { collectionNames } from '../rows/catalog.ts'
 import { expiryIndexKey, previousOf } from '../rows/expiry.ts'
-import { isHeldBy, ownerOf } from '../rows/leases.ts'
+import { isUsableBy, ownerOf } from '../rows/leases.ts'
 import { setLease } from './set-lease.ts'
 import type { Workspace } from './workspace.ts'
 
@@ -30,7 +30,7 @@ export function expiryAfter (
   }
   if (lease === undefined) return undefined
   const found = leases.byId.get(lease)
-  if (found === undefined || !isHeldBy(found, caller)) throw new Problem('LEASE_NOT_FOUND', { lease })
+  if (found === undefined || !isUsableBy(found, caller, workspace.access)) throw new Problem('LEASE_NOT_FOUND', { lease })
   const before = workspace.keyState(ids)
   const previous = before.expiry !== undefined && 'lease' in before.expiry ? before.expiry.lease : null
   if (previous !== lease && found.rollout === undefined && leases.keyCountOf(lease) >= leaseKeysMax) {

@@ -18,6 +18,7 @@ export interface TakeOverOptions {
 export interface TakenOver {
   /** True if authentication is on without files. */
   isSecured: boolean
+  isPermissive: boolean
   /** Names of the tokens that have not expired. */
   tokens: string[]
   rules: string[]
@@ -37,10 +38,11 @@ export interface TakenOver {
 export async function takeOver (
   store: Store, { withoutHooks = false, newTokenHash }: TakeOverOptions, now: number
 ): Promise<TakenOver> {
-  const { isEnabled, tokens, rules, issuers } = await readAccessRecords(store)
+  const { isEnabled, isPermissive = false, tokens, rules, issuers } = await readAccessRecords(store)
   const settings = JSON.parse((await store.get('meta', metaKeys.settings))?.toString() ?? '{}') as Partial<Settings>
   const taken = {
     isSecured: isEnabled,
+    isPermissive,
     tokens: [...tokens.values()].filter(({ expiresAt }) => (expiresAt ?? Infinity) > now).map(({ name }) => name),
     rules: [...rules.keys()],
     issuers: [...issuers.keys()],

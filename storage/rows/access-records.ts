@@ -1,16 +1,19 @@
 import {
-  tenantRoles, tokenIdentity, tokenNameOf, type IssuerRecord, type RuleRecord, type TokenRecord,
+  tenantRoles, tokenIdentity, tokenNameOf, type AccessMode, type IssuerRecord, type RuleRecord, type TokenRecord,
 } from '../../model/access.ts'
 import { personBehind, type Person } from '../../model/person.ts'
 import { Problem } from '../../model/problem.ts'
 import type { RecipientRecord } from '../../model/sealed/recipient.ts'
-import type { AccessItem } from './access.ts'
+import type { AccessHead, AccessItem } from './access.ts'
 import { Tally } from './tally.ts'
 
 /** The tokens, rules, issuers and recipients in memory. A change replaces the object of a record. */
 export class AccessRecords {
   /** True if authentication is on for the whole cluster. */
   isEnabled = false
+  mode: AccessMode = 'off'
+  /** See `AccessHead.isPermissive`. */
+  isPermissive: boolean | undefined
   /** See `AccessHead.epoch`. */
   epoch = 0
   /** See `AccessHead.rulesEpoch`. */
@@ -127,7 +130,7 @@ export class AccessRecords {
   }
 
   put (item: AccessItem): void {
-    if ('access' in item) Object.assign(this, { isEnabled: true, ...item.access })
+    if ('access' in item) this.#putHead(item.access)
     else if ('rule' in item) this.rules.set(item.rule.subject, item.rule)
     else if ('issuer' in item) this.issuers.set(item.issuer.name, item.issuer)
     else if ('loginKey' in item) this.loginKey = item.loginKey
@@ -140,6 +143,10 @@ export class AccessRecords {
     else if ('issuer' in item) this.issuers.delete(item.issuer.name)
     else if ('recipient' in item) this.#deleteRecipient(item.recipient)
     else if ('token' in item) this.#deleteToken(item.token.name)
+  }
+
+  #putHead (head: AccessHead): void {
+    Object.assign(this, head, { isEnabled: true, mode: head.isPermissive ? 'permissive' : 'enforced' })
   }
 
   #putRecipient (recipient: RecipientRecord): void {

@@ -12,6 +12,8 @@ export interface AccessHead {
   epoch: number
   /** The epoch after the last change of a rule or an issuer. Set from cluster version 3. */
   rulesEpoch?: number | undefined
+  /** Since cluster version 6: true in permissive mode, and false after it. Absent if the cluster has skipped it. */
+  isPermissive?: boolean | undefined
 }
 
 /** The content of one row. */

@@ -1,4 +1,5 @@
 import type { Authored, KeyIds, LeaseGrant } from '../../model/types.ts'
+import type { AccessHead } from './access.ts'
 import { prefixRange } from './keys.ts'
 import { Tally } from './tally.ts'
 
@@ -139,6 +140,15 @@ export class Leases {
 export function isHeldBy (lease: Lease, { author, attribution }: Authored): boolean {
   if (lease.rollout !== undefined) return lease.rollout === attribution?.review?.rollout
   return lease.holder === author && (lease.tokenId ?? '') === (attribution?.tokenId ?? '')
+}
+
+/**
+ * Returns true if a caller that knows the id of a lease may use it. The anonymous holder of a lease can get an identity
+ * through permissive mode, and must keep its locks.
+ */
+export function isUsableBy (lease: Lease, caller: Authored, { isPermissive }: AccessHead): boolean {
+  const isAnonymous = lease.holder === undefined && lease.rollout === undefined
+  return (isAnonymous && isPermissive !== undefined) || isHeldBy(lease, caller)
 }
 
 /** Returns the identity for whose share a lease counts. Anonymous callers have one share together. */

@@ -207,6 +207,8 @@ const table: Record<string, Case[]> = {
   'GET /whoami': [{ allowed: any }],
   'GET /access': [{ allowed: audit }],
   'POST /auth/enable': [{ allowed: admin, body: { nothing: 1 } }],
+  'GET /auth': [{ allowed: audit }],
+  'POST /auth/enforce': [{ allowed: admin, body: { nothing: 1 } }],
   'GET /tokens': [{ allowed: any }],
   'POST /tokens': [{ allowed: any, body: {} }],
   'POST /tokens/:name/rotate': [{ allowed: any, url: '/tokens/none/rotate', body: {} }],

@@ -104,6 +104,7 @@ const pages: Page[] = [
   { path: 'docs/concepts/schemas.md', tokens: [] },
   { path: 'docs/concepts/writes.md', tokens: [], setup: settingsCollection },
   { path: 'docs/operating/access.md', tokens: [] },
+  { path: 'docs/operating/adding-roles.md', tokens: [] },
   { path: 'docs/operating/command-line.md', tokens: [] },
   { path: 'docs/operating/troubleshooting.md', tokens: [], setup: rejectedWrite },
   { path: 'docs/operating/secrets.md', tokens: [], end: 'Remove a secret that was stored by mistake' },

@@ -218,6 +218,7 @@ const harmless: Record<string, number> = {
   unprotectTenant: 404,
   freezeTenant: 404,
   unfreezeTenant: 404,
+  enforceRoles: 409,
 }
 
 test('keeps existing data and members when the prefilled examples are sent', async (t) => {

@@ -3,6 +3,7 @@ import type { Caller } from '../../../presentation/responses.ts'
 import { callOnce } from '../../api/call.ts'
 import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
 import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
 
 export default function whoami (command: Command): void {
@@ -31,4 +32,5 @@ async function run ({ url, json }: NodeOptions): Promise<void> {
     ...approve.length > 0 ? [['approve', approve.join(', ')]] : [],
     ...audit === true ? [['audit', 'yes']] : [],
   ])
+  if (body.permissive) printWarning('every caller has all permissions until you run: changewell auth enforce')
 }

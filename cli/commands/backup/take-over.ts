@@ -26,7 +26,8 @@ export function prepareTakeOver (
   return { options, describe: (taken) => [...aboutAccess(taken, secret), ...aboutHooks(taken)].map((line) => `${line}\n`).join('') }
 }
 
-function aboutAccess ({ isSecured, tokens, rules, issuers, withoutTokens }: TakenOver, secret: string): string[] {
+function aboutAccess (taken: TakenOver, secret: string): string[] {
+  const { isSecured, isPermissive, tokens, rules, issuers, withoutTokens } = taken
   if (!isSecured) return []
   return [
     ...withoutTokens
@@ -37,6 +38,7 @@ function aboutAccess ({ isSecured, tokens, rules, issuers, withoutTokens }: Take
     withoutTokens
       ? 'Rules and issuers that were removed after this state apply again. Check them with: changewell rules'
       : 'Tokens, rules and issuers that were revoked after this state work again. Revoke them again, or use --without-tokens.',
+    ...isPermissive ? ['Every caller has all permissions until you run: changewell auth enforce'] : [],
   ]
 }
 

@@ -77,9 +77,13 @@ export function tokenRoutes (instance: FastifyInstance): void {
       operationId: 'enableAuthentication',
       summary: 'Switch authentication on',
       description: `Switches authentication on for the whole cluster, permanently, and returns the token \`${firstTokenName}\` with all permissions. ` +
-        'Open streams of anonymous callers end. Returns 409 if the cluster already has tokens, rules or issuers. Returns 403 for a request from a web page.',
+        'Without `permissive`, anonymous callers and client certificates lose their access at once. Returns 409 if the cluster already has tokens, rules or issuers. Returns 403 for a request from a web page.',
       tags,
-      body: Type.Object({}, { additionalProperties: false, examples: [{}] }),
+      body: Type.Object({
+        permissive: Type.Optional(Type.Boolean({
+          description: 'If true, every caller keeps all permissions until `POST /auth/enforce`, except to change tokens, rules and issuers. Requires cluster version 6.',
+        })),
+      }, { additionalProperties: false, examples: [{}] }),
       response: { 201: issued, ...problems },
     },
   }, async (request, reply) => {
@@ -90,9 +94,13 @@ export function tokenRoutes (instance: FastifyInstance): void {
     const { secret, hash } = newSecret()
     const change = await app.changeAccess(request, () => {
       if (database.access.isEnabled) throw new Problem('AUTH_ALREADY_ENABLED', { command: 'changewell tokens create' })
+      const { permissive } = request.body
+      if (access.isOn && permissive) {
+        throw new Problem('GRANT_REFUSED', { reason: 'the files of this node already enforce roles, so add rules and tokens without permissive mode' })
+      }
       if (access.isOn) delegationOf(request).assertHas(allRights)
       const first = firstToken(hash, access.of(request).identity, permissions.trust.now)
-      return { action: 'auth-enable', token: withTokenId(first, database.clusterVersion) }
+      return { action: permissive ? 'auth-enable-permissive' : 'auth-enable', token: withTokenId(first, database.clusterVersion) }
     })
     return reply.code(201).send({ ...render(change.token), secret })
   })
@@ -103,7 +111,8 @@ export function tokenRoutes (instance: FastifyInstance): void {
       operationId: 'listTokens',
       summary: 'List tokens',
       description: 'Returns the tokens that the caller manages, ordered by name: its own token, the tokens that it has created, and the tokens ' +
-        'with no more rights than the caller, on tenants to which it can write. The role `admin` manages all tokens, and the role `audit` lists them.',
+        'with no more rights than the caller, on tenants to which it can write. The role `admin` manages all tokens, and the role `audit` lists them. ' +
+        'An expired token stays in the list for seven days.',
       tags,
       querystring: Type.Object({
         after: Type.Optional(Type.String({ description: 'Returns only the tokens after this name.', examples: ['a'] })),
@@ -115,7 +124,7 @@ export function tokenRoutes (instance: FastifyInstance): void {
   }, async (request) => {
     const { after = '', limit } = request.query
     if (request.query.consistency === 'linearizable') await raft.readBarrier()
-    if (!access.isOn) return { tokens: [], next: null }
+    if (access.mode !== 'enforced' && request.caller?.standing?.rights.isNone !== false) return { tokens: [], next: null }
     const slices = new Slices()
     const page = new BoundedPage<Static<typeof token>>(limit, app.config)
     let delegation = delegationOf(request)
@@ -216,8 +225,8 @@ export function tokenRoutes (instance: FastifyInstance): void {
   })
 
   function delegationOf (request: FastifyRequest): Delegation {
-    access.recheck(request)
-    if (request.caller === null) throw new Problem('AUTH_NOT_ENABLED', { command: 'changewell auth enable' })
+    access.assertOwnRole(request)
+    if (!access.isOn || request.caller === null) throw new Problem('AUTH_NOT_ENABLED', { command: 'changewell auth enable' })
     return new Delegation(request.caller, permissions)
   }
 

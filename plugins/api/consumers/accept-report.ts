@@ -90,7 +90,7 @@ function checkCombination ({ failed, rejected, readiness, job, workload, spare }
  */
 function readCheck ({ access, database }: FastifyInstance, principal: Principal, tenant: number): () => boolean {
   return () => {
-    if (!access.isOn) return true
+    if (access.mode !== 'enforced') return true
     const name = database.catalog.tenantById(tenant)?.name
     const standing = access.permissions.standingOf(principal)
     // A program replaces a token that expires, and reports with the new one a few seconds later.

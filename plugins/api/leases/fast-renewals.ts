@@ -11,7 +11,8 @@ export function fastRenewals (app: FastifyInstance, template: FastifyRequest): F
   const identity = caller?.identity ?? undefined
 
   async function renew (id: string): Promise<FastResponse> {
-    const text = `{"id":"${id}","ttlSeconds":${await app.leaseTimers.renew(id, caller?.authored ?? {})}}`
+    const { authored } = app.access.of({ caller })
+    const text = `{"id":"${id}","ttlSeconds":${await app.leaseTimers.renew(id, authored)}}`
     return { status: 200, text, cacheControl: 'no-store', revision: app.database.revision }
   }
 

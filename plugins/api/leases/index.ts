@@ -10,7 +10,7 @@ import { Type } from '../../../lib/schema-type.ts'
 import { Slices } from '../../../lib/pacing/slices.ts'
 import type { Outcome, CommandDraft } from '../../../model/types.ts'
 import { collectionNames } from '../../../storage/rows/catalog.ts'
-import { isHeldBy, type Lease } from '../../../storage/rows/leases.ts'
+import { isHeldBy, isUsableBy, type Lease } from '../../../storage/rows/leases.ts'
 import type { Access } from '../../auth/callers/caller.ts'
 import { checkFault, rejectConditions } from '../../http/checks.ts'
 import { messageLimits } from '../../http/limits.ts'
@@ -223,7 +223,8 @@ async function leases (instance: FastifyInstance): Promise<void> {
   async function find (request: FastifyRequest, id: string): Promise<Lease> {
     await raft.readBarrier()
     const [access, found] = [checkedAccess(request), database.leases.byId.get(id)]
-    if (found === undefined || !isVisible(found, access)) throw new Problem('LEASE_NOT_FOUND', { lease: id })
+    const isUsable = found !== undefined && (access.isAdmin || isUsableBy(found, access.authored, database.access))
+    if (!isUsable) throw new Problem('LEASE_NOT_FOUND', { lease: id })
     return found
   }
 

@@ -8,7 +8,7 @@ import type { Permissions, Standing } from './permissions.ts'
 import type { Principal } from '../credentials/principal.ts'
 import { usePrecisionMs, type TokenUses } from '../credentials/token-uses.ts'
 import type { RouteRule } from '../rights/route-roles.ts'
-import { allRights, describeRole, noRights, Rights, type DataRole, type Grant } from '../rights/rights.ts'
+import { describeRole, noRights, Rights, type DataRole, type Grant } from '../rights/rights.ts'
 import { FeedView, type View } from '../visibility/feed-view.ts'
 import { Visibility, type TenantAtRevision } from '../visibility/visibility.ts'
 
@@ -67,41 +67,6 @@ export interface Access {
 /** The rights of a caller whose credentials were revoked. */
 const revokedRights = new Rights(noRights)
 
-const fullRights = new Rights(allRights)
-
-/**
- * Returns the permissions of each caller while access control is disabled.
- *
- * @param isOn returns true when access control has been enabled, which ends all reads
- */
-export function openAccess (isOn: () => boolean): Access {
-  const view: View = {
-    isVisible: null,
-    isAccessChange: null,
-    revokedProblem: () => isOn() ? new Problem('RIGHTS_CHANGED', { identity: null }) : null,
-    accessChangeProblem: (revision) => new Problem('RIGHTS_CHANGED', { identity: null, revision }),
-  }
-  return {
-    identity: null,
-    authored: {},
-    people: [],
-    isAdmin: true,
-    seesAll: true,
-    writesAll: true,
-    grant: allRights,
-    readRightsHash: fullRights.readRightsHash,
-    can: () => true,
-    seesTenant: () => true,
-    seesChange: () => true,
-    assert: () => {},
-    assertWritesParent: () => {},
-    view (tenant, known) {
-      if (tenant === null) assertSameRights(null, fullRights, known)
-      return view
-    },
-  }
-}
-
 export interface CallerContext {
   database: () => Database
   permissions: Permissions
@@ -134,6 +99,11 @@ export class Caller implements Access {
   /** Returns the same caller, but the metrics do not count its denials. */
   uncounted (): Caller {
     return new Caller(this.principal, { ...this.#context, onDenied: () => {} })
+  }
+
+  /** Like `uncounted`, but a missing role is FORBIDDEN for anonymous callers too, and so names the role. */
+  unchallenged (): Caller {
+    return new Caller(this.principal, { ...this.#context, onDenied: () => {}, schemes: () => [] })
   }
 
   /** Null if the credentials were revoked. */
@@ -318,6 +288,7 @@ export class Caller implements Access {
   }
 }
 
-function assertSameRights (identity: string | null, { readRightsHash }: Rights, known: string | undefined): void {
+/** @throws Problem RIGHTS_CHANGED */
+export function assertSameRights (identity: string | null, { readRightsHash }: Rights, known?: string): void {
   if (known !== undefined && known !== readRightsHash) throw new Problem('RIGHTS_CHANGED', { identity })
 }

@@ -88,6 +88,8 @@ const groups = {
 const omitted = [
   // These kinds are older than cluster version 3, and have their own tests with real nodes.
   'command: reject', 'command: trim', 'command: trim-tenants', 'command: node-remove', 'write: parts', 'access: auth-enable',
+  // A cluster passes these once. test/auth/permissive-cluster.test.ts has them.
+  'access: auth-enable-permissive', 'access: auth-enforce',
   // No node sends this command since cluster version 5.
   'guard: rebind',
 ]
