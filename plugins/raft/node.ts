@@ -227,6 +227,10 @@ export class RaftNode implements Consensus {
     return this.#availability.phase === 'removed'
   }
 
+  get isDuplicate (): boolean {
+    return this.#availability.phase === 'duplicate'
+  }
+
   /** See `Availability.isLeaving`. */
   get isLeaving (): boolean {
     return this.#availability.isLeaving

@@ -49,7 +49,7 @@ async function feedHealth (app: FastifyInstance): Promise<void> {
     const wasStale = staleReason !== null
     staleReason = staleness.check({
       notReadyReason: raft.notReadyReason,
-      isOnlyVoter: isOnlyVoter(app),
+      isOnlyVoter: !raft.isDuplicate && isOnlyVoter(app),
       electionMs: database.settings.electionMs,
     }, performance.now())
     if (wasStale && staleReason === null) app.log.info('node is up to date again')

@@ -16,7 +16,7 @@ export interface AvailabilityOptions {
  * - `joining`: the node starts, or waits to join or form a cluster. Raft does not run yet.
  * - `active`: the node participates in its cluster.
  * - `removed`: the node was removed from the cluster.
- * - `duplicate`: another process uses the same node id.
+ * - `duplicate`: another process uses the same node id, or this node has formed a second cluster.
  */
 export type Phase = 'joining' | 'active' | 'removed' | 'duplicate'
 
