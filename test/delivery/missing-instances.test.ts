@@ -119,6 +119,7 @@ test('names a missing instance whose place another one has taken', async (t) => 
     now: 1_000_000,
     writtenAt: 990_000,
     gaps: [],
+    isRepeat: false,
     processes: [
       { ...common, instance: 'web-1', startedAt: 0, reportedAt: 1000, values: 'late', end },
       { ...common, instance: successor, startedAt: 2000, reportedAt: 1_000_000, values: 'applied' },

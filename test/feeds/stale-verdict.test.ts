@@ -12,7 +12,7 @@ test('confirms no write while an instance has not returned to a node that was cu
   const revision = (await sick.set('colour', 'blue')).body.revision
   const report = () => sick.call('POST', '/tenants/t/consumers', { name: 'web', revision, intervalSeconds: 2 })
   const put = (colour: string) => run(t, ['put', 't/c', 'colour', '--text', colour, '--wait', '1s'], { CHANGEWELL_URL: leader.url })
-  const state = async () => (await leader.get('/tenants/t/consumers')).body.consumers?.[0]?.state
+  const state = async () => ((await leader.get('/tenants/t/consumers')).body as any).consumers?.[0]?.state
   await report()
   await waitFor(async () => await state() === 'current', 'the report')
 

@@ -137,7 +137,7 @@ const overflow = {
   'test/auth': ['leaks.property'],
   'test/auth/jwt': ['long-commands'],
   'test/backup': ['interruptions'],
-  'test/cluster': ['disks', 'fault-tolerance', 'history-limits', 'many-readers', 'membership', 'recover', 'restart'],
+  'test/cluster': ['disks', 'fault-tolerance', 'history-limits', 'many-readers', 'membership', 'recover', 'restart', 'second-cluster'],
   'test/delivery': ['churn'],
   'test/delivery/weather': ['percentages', 'weather', 'workloads'],
   'test/discovery': ['joining'],

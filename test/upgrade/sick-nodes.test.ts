@@ -31,19 +31,23 @@ function watchers (t: Test, url: string): Program[] {
 }
 
 function controller (t: Test, url: string[]): Program {
-  const consumer = { id: randomUUID(), role: 'job' as const, tenant: 't', collections: ['c'], name: 'web', instance: '' }
+  const consumer = { id: randomUUID(), role: 'job' as const, tenant: 't', collections: ['c'], name: 'web', instance: 'web' }
   const subscription = new Subscription(consumer, 0, { connection: { url }, keys: [], onChange: () => {} })
   t.teardown(() => subscription.leave())
   const valueOf = async () => (await subscription.read()).tried?.get('c')?.values.get('COLOUR')?.text
   return { name: 'controller', log: () => '', has: async (colour) => await valueOf() === colour }
 }
 
-async function streamsOf ({ url }: ClusterNode): Promise<number> {
-  return Number(/^changewell_feed_streams (\d+)/m.exec(await (await fetch(`${url}/metrics`)).text())![1])
+async function sumOf (nodes: ClusterNode[], metric: RegExp): Promise<number> {
+  const texts = await Promise.all(nodes.map(async ({ url }) => await (await fetch(`${url}/metrics`)).text()))
+  return [...texts.join('\n').matchAll(metric)].reduce((sum, [, value]) => sum + Number(value), 0)
 }
 
+const streamsOf = (...nodes: ClusterNode[]) => sumOf(nodes, /^changewell_feed_streams (\d+)/gm)
+
 void t.test('the readers of this release and the previous one leave a sick node', { skip: previousBuild.missing }, async (t) => {
-  t.setTimeout(600_000)
+  // A later build would block the proxies between the nodes, which run in this process.
+  for (const { missing, command } of languages) if (!missing) command({})
   const previous = languages.map(previousLibrary)
   const cluster = await Cluster.start(t, 3)
   const { nodes } = cluster
@@ -54,7 +58,8 @@ void t.test('the readers of this release and the previous one leave a sick node'
   const replicas = programs.flatMap(({ replica }) => replica ?? [])
   const allAre = async (state: string) => (
     (await Promise.all(replicas.map((replica) => replica.status()))).every((status) => status.state === state))
-  const streams = async () => (await Promise.all(nodes.map(streamsOf))).reduce((sum, count) => sum + count)
+  const streams = () => streamsOf(...nodes)
+  t.teardown(() => { if (!t.passing()) console.error(programs.map(({ name, log }) => `${name}: ${log()}`).join('\n')) })
   await waitFor(async () => await streams() === programs.length, 'all streams', 60)
 
   // Readers choose their node at random, so each node takes a turn.
@@ -81,12 +86,13 @@ void t.test('the readers of this release and the previous one leave a sick node'
 
   await t.test('and keep stale copies while no node is healthy', async (t) => {
     for (const node of nodes) cluster.isolate(node)
+    t.teardown(() => cluster.healAll())
     await waitFor(async () => await streams() === 0 && await allAre('stale'), 'stale copies', 60)
     const confirmations = () => Promise.all(replicas.map(async (replica) => (await replica.status()).confirmedAt))
-    const refusals = () => nodes.flatMap(({ process }) => process.lines).filter((line) => line.includes('NODE_STALE')).length
-    await waitFor(async () => (await Promise.all(nodes.map((node) => node.get('/changes')))).every(({ body }) => body.stale), 'stale nodes')
-    const [confirmed, refused] = [await confirmations(), refusals()]
-    await waitFor(() => refusals() > refused + 5 * programs.length, 'further attempts', 120)
+    const refusals = () => sumOf(nodes, /^changewell_http_requests_total{.*"503".*} (\d+)/gm)
+    await waitFor(async () => await sumOf(nodes, /^changewell_feed_stale (\d)/gm) === 3, 'stale nodes')
+    const [confirmed, refused] = [await confirmations(), await refusals()]
+    await waitFor(async () => await refusals() > refused + 5 * programs.length, 'further attempts', 120)
     t.strictSame(await confirmations(), confirmed, 'no attempt confirms a copy, which would end the backoff')
     await allHave(t, programs, 'drained-2')
     for (const { name, replica, log } of programs) {

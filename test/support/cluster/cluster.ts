@@ -97,6 +97,7 @@ export class ClusterNode {
     const node = this.#process!
     this.#process = null
     await node.kill(signal)
+    this.proxy.clearTarget()
   }
 
   get #requestTimeoutMs (): number {

@@ -37,6 +37,11 @@ export class Proxy {
     this.#target = { host: address.slice(0, colon), port: Number(address.slice(colon + 1)) }
   }
 
+  /** The system can give the port of an ended node to another test, whose node must not get these calls. */
+  clearTarget (): void {
+    this.#target = null
+  }
+
   /** Blocks the connections of a peer, or of all peers with `*`. */
   cut (from: string): void {
     this.#blocked.add(from)
