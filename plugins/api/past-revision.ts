@@ -1,5 +1,6 @@
 import { Type } from '../../lib/schema-type.ts'
 import type { Database } from '../../storage/database/database.ts'
+import { assertUnambiguous } from '../../storage/read/cut-write.ts'
 import { allChanges, type Filter } from '../../storage/read/history.ts'
 import { oldestStateOf } from '../../storage/read/history-gaps.ts'
 import { assertReadableAt, revisionAt } from '../../storage/read/past-catalog.ts'
@@ -48,6 +49,7 @@ export async function pastRevisionOf (
   const node = tenant === undefined ? null : database.catalog.tenant(tenant)
   if (node !== null && end < oldestStateOf(database, null)) assertReadable(database, end, node.id)
   assertReadableAt(database, end, null)
+  await assertUnambiguous(database, end, tenant)
   return end
 }
 

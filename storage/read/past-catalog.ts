@@ -8,7 +8,7 @@ import type { Filter } from './history.ts'
 import { oldestStateOf } from './history-gaps.ts'
 import { timestampOf, decodeChange, type Change } from '../rows/change.ts'
 import { changeRange } from '../rows/keys.ts'
-import { firstRow } from '../rows/store.ts'
+import { firstRow, type Store } from '../rows/store.ts'
 
 /**
  * Returns the tenants and collections at a revision.
@@ -149,5 +149,11 @@ export async function firstChange (
   { store }: Pick<ReadableDatabase, 'store'>, from: number, to: number
 ): Promise<Change | null> {
   const row = await firstRow(store, 'changes', changeRange(from, to + 1))
+  return row === null ? null : decodeChange(readU64(row.key, 0), row.value)
+}
+
+/** Returns the last change at or before a revision, or null. */
+export async function lastChangeUntil (store: Store, revision: number): Promise<Change | null> {
+  const row = await firstRow(store, 'changes', changeRange(0, revision + 1), { reverse: true })
   return row === null ? null : decodeChange(readU64(row.key, 0), row.value)
 }

@@ -1,11 +1,14 @@
 import type { CollectionRow, TenantNode } from '../rows/catalog.ts'
-import { headOf, type Change } from '../rows/change.ts'
+import type { Change } from '../rows/change.ts'
 import { revisionOfKey } from '../rows/keys.ts'
 import { decodeTenantList, tenantListRange, type ListedChange } from '../rows/tenant-lists.ts'
 import { readCatalogHistory, rewind } from './branch.ts'
+import { findCutWrite } from './cut-write.ts'
+import { oldestStateOf } from './history-gaps.ts'
 import { readEach } from './history.ts'
-import { findPastTenant, firstChange } from './past-catalog.ts'
+import { findPastTenant } from './past-catalog.ts'
 import type { ReadableDatabase } from './readable-database.ts'
+import { writeStartOf } from './write-bounds.ts'
 
 /** A tenant with its descendants, or a collection, while a name referred to it. */
 export interface NameHolder {
@@ -73,20 +76,9 @@ export async function * placeHistory (
   }
 }
 
-/** Returns the revision before the atomic write that contains a change. */
+/** Returns the newest revision that is known to be before the atomic write that contains a change. */
 export async function revisionBeforeWrite (database: ReadableDatabase, { revision }: Change): Promise<number> {
-  const isInWrite = async (other: number): Promise<boolean> => {
-    // The history limits of a tenant can remove single changes.
-    const found = await firstChange(database, other, revision - 1)
-    return found !== null && (headOf(found.text).writeEnd ?? 0) >= revision
-  }
-  // Most writes have few changes, so the search doubles its distance before it halves it.
-  let [outside, inside] = [database.firstRevision - 1, revision]
-  for (let distance = 1; inside - outside > 1; distance *= 2) {
-    const probe = Math.max(inside - distance, outside + Math.floor((inside - outside) / 2))
-    if (await isInWrite(probe)) inside = probe
-    else outside = probe
-  }
-  // The revisions that a restore has skipped have no changes either.
-  return ((await firstChange(database, inside, revision))?.revision ?? inside) - 1
+  const before = await writeStartOf(database.store, revision) - 1
+  if (before < oldestStateOf(database, null)) return before
+  return (await findCutWrite(database, before))?.previous ?? before
 }

@@ -1,26 +1,22 @@
 import { firstClusterVersion } from '../../model/cluster-version.ts'
-import { decodeChange, lastOfWrite, type Change } from '../rows/change.ts'
-import { changeRange, metaKeys, revisionOfKey } from '../rows/keys.ts'
+import { lastOfWrite } from '../rows/change.ts'
+import { changeRange, metaKeys } from '../rows/keys.ts'
 import { decodeLostRanges, formatOf } from '../rows/meta.ts'
-import { firstRow, type Store } from '../rows/store.ts'
+import type { Store } from '../rows/store.ts'
+import { findCutWrite } from './cut-write.ts'
 import { oldestStateOf } from './history-gaps.ts'
 import { readChange } from './history.ts'
-import { firstChange } from './past-catalog.ts'
+import { firstChange, lastChangeUntil } from './past-catalog.ts'
 import type { ReadableDatabase } from './readable-database.ts'
 
 /**
  * Returns the last revision of the atomic write that contains a revision. If this change and all earlier ones of its
- * write are trimmed, returns the revision itself.
+ * write are trimmed, returns the revision itself. See `assertUnambiguous`.
  */
 export async function writeEndOf (store: Store, revision: number): Promise<number> {
   // The history limits of a tenant can remove changes from the middle of a write.
   const change = await readChange(store, revision) ?? await lastChangeUntil(store, revision)
   return change === null ? revision : Math.max(revision, lastOfWrite(change))
-}
-
-async function lastChangeUntil (store: Store, revision: number): Promise<Change | null> {
-  const row = await firstRow(store, 'changes', changeRange(0, revision + 1), { reverse: true })
-  return row === null ? null : decodeChange(revisionOfKey(row.key), row.value)
 }
 
 /**
@@ -45,14 +41,9 @@ export async function writeStartOf (store: Store, revision: number): Promise<num
  * @param end the result of `writeEndOf`
  */
 export async function isWholeWrite (database: ReadableDatabase, start: number, end: number): Promise<boolean> {
-  const { store, gaps } = database
   const before = start - 1
-  const followsGap = before > 0 && gaps.size > 0 && await readChange(store, before) === null
-  if (await countChanges(store, start, end) < end - before) return false
-  for (const { until, writeEnd = until, splitAt = until } of gaps.values()) {
-    if (until < start && writeEnd >= start) return false
-    if (followsGap && splitAt >= before) return false
-  }
+  if (await countChanges(database.store, start, end) < end - before) return false
+  if (await findCutWrite(database, before) !== null) return false
   return before >= oldestStateOf(database, null)
 }
 

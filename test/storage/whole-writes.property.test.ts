@@ -7,8 +7,10 @@ import { createBackup } from '../../storage/backup/create.ts'
 import { readBackup } from '../../formats/backup/read.ts'
 import { restoreBackup } from '../../storage/backup/restore.ts'
 import { Database } from '../../storage/database/database.ts'
-import { readChanges } from '../../storage/read/history.ts'
+import { oldestStateOf } from '../../storage/read/history-gaps.ts'
+import { allChanges, readChanges } from '../../storage/read/history.ts'
 import { readPastValue } from '../../storage/read/past-values.ts'
+import { revisionBeforeWrite } from '../../storage/read/place-history.ts'
 import { isWholeWrite, writeEndOf, writeStartOf } from '../../storage/read/write-bounds.ts'
 import { metaKeys } from '../../storage/rows/keys.ts'
 import { decodePosition, encodePosition } from '../../storage/rows/meta.ts'
@@ -119,6 +121,8 @@ async function checkStates (database: Database, { states, writes }: History): Pr
     const selected = tenants.filter((name) => name === top || name.startsWith(`${top}/`))
     const stateAt = (end: number): string => (
       selected.flatMap((name) => keys.map((key) => String(states.get(end)?.get(`${name} ${key}`)))).join())
+    const tenant = database.catalog.tenant(top)!.id
+    const oldest = oldestStateOf(database, { ...allChanges, tenant, descendants: true })
     const checkOffer = async (revision: number): Promise<void> => {
       assert.equal(typeof await read(database, top, { revision }), 'string', `${top} offers ${revision}`)
       if (database.gaps.size === 0) assert(states.has(revision), `${top} offers ${revision}, which is inside a write`)
@@ -127,9 +131,13 @@ async function checkStates (database: Database, { states, writes }: History): Pr
       for (let revision = start; revision <= end; revision++) {
         const found = await read(database, top, { revision })
         if (typeof found === 'number') await checkOffer(found)
-        else if (revision === end || database.gaps.size === 0) assert.equal(found, stateAt(end))
-        // A gap can hide that the revision belongs to the write.
-        else assert([stateAt(start - 1), stateAt(end)].includes(found), `${top} has ${found} at ${revision}`)
+        else assert.equal(found, stateAt(end), `${top} at ${revision}`)
+      }
+      const hasStateBefore = start > Math.max(1, oldest)
+      for (const change of hasStateBefore ? await readChanges(database.store, start, end) : []) {
+        const before = await read(database, top, { revision: await revisionBeforeWrite(database, change) })
+        assert.equal(before, stateAt(start - 1), `${top} before ${change.revision}`)
+        assert.equal(await read(database, top, { revision: change.revision }), stateAt(end))
       }
       const atTime = await read(database, top, { at: new Date(timestamp).toISOString() })
       assert(typeof atTime === 'number' || atTime === stateAt(end), `${top} has ${atTime} at the time of ${end}`)
@@ -184,6 +192,19 @@ for (const version of [2, 3]) {
   })
 }
 
+test('never shows a wrong state, wherever the limit of a tenant cuts a write', async (t) => {
+  const writeTo = (...names: string[]): Step => ({ puts: names.map((tenant) => ({ tenant, key: 'host' })) })
+  const [busy, quiet] = ['top/a', 'top/b']
+  for (let pattern = 1; pattern < 7; pattern++) {
+    const mixed = writeTo(...[1, 2, 4].map((bit) => (pattern & bit) === 0 ? busy : quiet))
+    for (let trim = 3; trim <= 8; trim++) {
+      const history = await History.of(3, [writeTo(busy), mixed, mixed, writeTo(busy), { trim, tenant: busy }])
+      await t.resolves(checkStates(history.database, history))
+      await judgeWrites(history.database, history)
+    }
+  }
+})
+
 test('keeps each whole write, and the state before it, if writes stay in one tenant', async (t) => {
   await holds(t, fc.asyncProperty(steps, async (all) => {
     const inOneTenant = all.map((step) => typeof step === 'object' && 'puts' in step
@@ -195,7 +216,9 @@ test('keeps each whole write, and the state before it, if writes stay in one ten
       for (const { isWhole, isAccepted } of await judgeWrites(database, history)) assert.equal(isAccepted, isWhole)
       const { id } = database.catalog.tenant('other')!
       const trimmed = Math.max(database.firstRevision - 1, database.gaps.get(id)?.until ?? 0)
-      if (history.states.has(trimmed)) assert.equal(typeof await read(database, 'other', { revision: trimmed }), 'string')
+      for (const revision of history.states.keys()) {
+        if (revision >= trimmed) assert.equal(typeof await read(database, 'other', { revision }), 'string')
+      }
     }
   }), { numRuns: 50 })
 })

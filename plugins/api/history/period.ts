@@ -2,6 +2,7 @@ import { isDecimal } from '../../../model/names.ts'
 import { Problem } from '../../../model/problem.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import type { Database } from '../../../storage/database/database.ts'
+import { assertUnambiguous } from '../../../storage/read/cut-write.ts'
 import { revisionAt } from '../../../storage/read/past-catalog.ts'
 import { writeEndOf, writeStartOf } from '../../../storage/read/write-bounds.ts'
 import { timePattern } from '../past-revision.ts'
@@ -26,14 +27,20 @@ export const periodQuery = {
   })),
 }
 
-/** @throws Problem INVALID_FIELD, REVISION_NOT_FOUND */
+/**
+ * @param tenant name or id of the tenant whose changes will be read
+ * @throws Problem INVALID_FIELD, REVISION_NOT_FOUND, REVISION_TRIMMED
+ */
 export async function periodOf (
-  database: Database, { since, until, write }: { since?: string, until?: string, write?: number }
+  database: Database, { since, until, write }: { since?: string, until?: string, write?: number }, tenant?: string
 ): Promise<Period> {
   if (write !== undefined) {
     if ((since ?? until) !== undefined) throw new Problem('INVALID_FIELD', { field: 'write', reason: 'cannot be combined with since or until' })
     await revisionOf(database, String(write), 'write')
-    return { first: await writeStartOf(database.store, write), last: await writeEndOf(database.store, write) }
+    const period = { first: await writeStartOf(database.store, write), last: await writeEndOf(database.store, write) }
+    // For an earlier revision, the response says that the history is trimmed.
+    if (write >= database.firstRevision) await assertUnambiguous(database, write, tenant)
+    return period
   }
   const first = since === undefined ? 0 : await revisionOf(database, since, 'since') + 1
   const last = until === undefined ? database.revision : await revisionOf(database, until, 'until')

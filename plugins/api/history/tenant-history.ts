@@ -42,7 +42,7 @@ const query = Type.Object({
 export const history = Type.Object({
   changes: Type.Array(Type.Object({
     ...change.properties,
-    previous: Type.Integer({ minimum: 0, description: 'The revision before the atomic write that contains this change.' }),
+    previous: Type.Integer({ minimum: 0, description: 'The revision before the atomic write that contains this change. It can be an earlier revision with the same state, if a history limit has removed the changes in between.' }),
     before: Type.Optional(Type.Any({ description: 'The value of the key before this change. Absent if the key did not exist.' })),
     inheritedFrom: Type.Optional(Type.String({ description: 'Only with `inherit=true`, for the deletion of an override: the tenant whose value applies again.' })),
     inherited: Type.Optional(Type.Any({ description: 'The value of `inheritedFrom` at the end of the write.' })),
@@ -77,7 +77,7 @@ export function tenantHistoryRoute (instance: FastifyInstance): void {
     if (request.query.consistency === 'linearizable') await app.raft.readBarrier()
     if (database.indexedSince === null) throw new Problem('NOT_READY', { reason: 'the indexes of the history are being built after an upgrade' })
     const access = app.access.of(request)
-    const { first, last: end } = await periodOf(database, request.query)
+    const { first, last: end } = await periodOf(database, request.query, tenant)
     const last = Math.min(before - 1, end)
     // No change has the revision 0, so this only looks for the place.
     const period = { first, last: own ? last : 0 }
