@@ -22,7 +22,7 @@ export class PendingHandshakes {
   }
 
   add (socket: Socket): void {
-    const key = keyOf(socket)
+    const key = addressesOf(socket)
     // The client has reset its connection, or an earlier one with the same addresses.
     this.#abort(key)
     if (this.#all.size >= this.#limits.max) this.abortOldest()
@@ -38,7 +38,7 @@ export class PendingHandshakes {
 
   /** @param socket an open TCP socket, or the TLS socket on top of it, which has the same addresses */
   delete (socket: Socket): void {
-    this.#remove(keyOf(socket))
+    this.#remove(addressesOf(socket))
   }
 
   /** Returns false if there is none. */
@@ -66,6 +66,7 @@ export class PendingHandshakes {
   }
 }
 
-function keyOf ({ localAddress, remoteAddress, remotePort }: Socket): string {
+/** Identifies a connection. A TLS socket has the same addresses as its TCP socket. */
+export function addressesOf ({ localAddress, remoteAddress, remotePort }: Socket): string {
   return `${localAddress} ${remoteAddress} ${remotePort}`
 }

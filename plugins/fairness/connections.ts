@@ -2,6 +2,7 @@ import type { Server, Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { reserveOf } from '../../model/fairness.ts'
 import { Problem } from '../../model/problem.ts'
+import { filesRemedy } from './capacity.ts'
 import { FairLimit } from './fair-limit.ts'
 
 /** Counts a connection for an owner. Returns false if the owner has no room. */
@@ -18,21 +19,22 @@ const unknown = '\n'
  * Gives each caller a share of the connections. A connection counts for the caller of its first permitted request.
  * Until then, it must give its place to a newer connection if the server is full.
  *
- * @returns the function that applies the limit to a server
+ * @returns the function that applies a limit to a server
  */
-export function limitConnections (app: FastifyInstance): (server: Server) => void {
-  const { connectionsMax: limit } = app.config
+export function limitConnections (app: FastifyInstance): (server: Server, limit: number) => void {
+  const { connectionsMax, filesMax } = app.capacity
+  const raise = filesMax === null ? 'raise CHANGEWELL_CONNECTIONS_MAX' : filesRemedy
 
   app.addHook('onRequest', (request, reply, next) => {
     const claim = (request.raw.socket as Claimable)[claimKey]
     // Probes and the sign-in must work for all callers.
     if (claim == null || request.routeOptions.config.role === 'open' || claim(request.owner)) return next()
     if (request.raw.httpVersionMajor === 1) reply.header('connection', 'close')
-    const remedy = 'Open fewer connections, use another node, or raise CHANGEWELL_CONNECTIONS_MAX.'
-    next(new Problem('SHARE_EXCEEDED', { resource: 'connections', limit, remedy }))
+    const remedy = `Open fewer connections, use another node, or ${raise}.`
+    next(new Problem('SHARE_EXCEEDED', { resource: 'connections', limit: connectionsMax, remedy }))
   })
 
-  return (server) => {
+  return (server, limit) => {
     const places = new FairLimit(limit)
     /** The oldest comes first. */
     const unclaimed = new Set<Socket>()

@@ -17,8 +17,8 @@ async function changeFeed (app: FastifyInstance): Promise<void> {
   const feed = new Feed({
     lastRevision: database.revision,
     tailBytesMax: config.feedTailBytesMax,
-    blockedReadersMax: config.blockedReadersMax,
-    streamsMax: config.streamsMax,
+    blockedReadersMax: app.capacity.blockedReadersMax,
+    streamsMax: app.capacity.streamsMax,
     streamHeartbeatSeconds: config.streamHeartbeatSeconds,
     streamStallSeconds: config.streamStallSeconds,
     streamBufferBytesMax: config.streamBufferBytesMax,

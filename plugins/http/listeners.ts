@@ -26,12 +26,12 @@ const healthPaths = new Set(['/livez', '/readyz', '/health'])
 async function listeners (app: FastifyInstance): Promise<void> {
   const servers: Array<{ server: Server, releaseInput: () => Promise<void> }> = []
 
-  async function open (handle: RequestListener, host: string, port: number): Promise<string> {
+  async function open (kind: 'api' | 'health', handle: RequestListener, host: string, port: number): Promise<string> {
     const { connectionsCheckingInterval } = app.server as Server & ServerOptions
     const { requestTimeout, headersTimeout, keepAliveTimeout, maxHeadersCount } = app.server
     const server = createServer({ requireHostHeader: false, connectionsCheckingInterval }, handle)
     Object.assign(server, { requestTimeout, headersTimeout, keepAliveTimeout, maxHeadersCount })
-    app.limitConnections(server)
+    app.limitConnections(server, kind)
     server.on('checkExpectation', handle)
     server.on('checkContinue', app.continuing(handle))
     for (const event of ['connect', 'clientError']) server.on(event, (...values) => app.server.emit(event, ...values))
@@ -48,8 +48,8 @@ async function listeners (app: FastifyInstance): Promise<void> {
   const route = (request: IncomingMessage, response: ServerResponse): void => app.routing(request, response)
 
   app.decorate('listeners', {
-    openPlain: (host, port) => open(route, host, port),
-    openHealth: (host, port) => open((request, response) => {
+    openPlain: (host, port) => open('api', route, host, port),
+    openHealth: (host, port) => open('health', (request, response) => {
       const { method = '', url = '' } = request
       const isAllowed = ['GET', 'HEAD'].includes(method) && healthPaths.has(url.split('?', 1)[0]!)
       // Other paths get a 404 response. The error message contains `hiddenUrl`.

@@ -4,7 +4,7 @@ import { Type } from '../../../lib/schema-type.ts'
 
 export const Health = Type.Object({
   status: Type.Enum(['up', 'degraded', 'draining', 'unready'], {
-    description: '`up`: ready for requests. `degraded`: ready for requests, but this node cannot reach all voters, or a clock is wrong. `draining`: taken out of service, or stopping. `unready`: a check fails.',
+    description: '`up`: ready for requests. `degraded`: ready for requests, but this node cannot reach all voters, has too few file descriptors for more readers, or a clock is wrong. `draining`: taken out of service, or stopping. `unready`: a check fails.',
   }),
   reasons: Type.Array(Type.String(), { description: 'Reasons why the status is not `up`. Empty if the status is `up`.' }),
   revision: Type.Integer({ minimum: 0, description: 'Revision of the database on this node.' }),

@@ -5,6 +5,7 @@ import type { Server as TlsServer } from 'node:tls'
 import Fastify, {
   LogController, type FastifyBaseLogger, type FastifyInstance, type FastifyRequest, type RouteHandler,
 } from 'fastify'
+import { readFileBudget } from '../../connections/file-budget.ts'
 import { joinAddress } from '../../../discovery/address.ts'
 import { Problem } from '../../../model/problem.ts'
 import { wrongConsulAddress } from '../../http/consul-address.ts'
@@ -15,6 +16,7 @@ import type { JoinRequest, JoinResponse } from '../membership/join.ts'
 import type { PeerSecurity } from '../transport/security.ts'
 import { parseImageName, type ImageDirectory, type ImageFile } from '../snapshot-transfer/image-directory.ts'
 import { hostOf, readCaller, type Caller, type PeerClaim, type Transport } from '../transport/index.ts'
+import { limitSockets } from './socket-limit.ts'
 
 export type RenderProblem = (problem: Problem) => { status: number, headers: Record<string, string>, body: string }
 
@@ -85,6 +87,12 @@ export class PeerListener {
     this.#app.server.headersTimeout = this.#app.server.requestTimeout
     this.#app.server.maxHeadersCount = 0
     transport.attach(this.#app.server)
+    const exempt = limitSockets(this.#app.server, readFileBudget().peers)
+    // The transport keeps one connection for each node. After it has closed, this is the only listener.
+    this.#app.server.on('upgrade', ({ socket }) => {
+      if (this.#app.server.listenerCount('upgrade') === 1) socket.destroy()
+      else if (socket.writable) exempt(socket)
+    })
     this.#app.addHook('onRequest', ({ is404, url }, _reply, next) => next(is404 ? wrongConsulAddress(url) : undefined))
     this.#app.setErrorHandler((error, request, reply) => {
       const problem = error instanceof Problem
@@ -119,6 +127,7 @@ export class PeerListener {
       // member, not an address in the request.
       assertCertificate(request.raw.socket, { id: from, host: hostOf(addressOf(from)) })
       if (!isMember(from)) throw new Problem('MEMBER_NOT_FOUND', { id: from })
+      exempt(request.raw.socket)
       const { name, copy, listed } = request.params
       const at = parseImageName(name)
       const image = at === null ? null : imageAt(at.index, at.term)
