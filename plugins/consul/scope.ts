@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto'
 import { splitFlatPath } from '../../model/flat-path.ts'
 import type { ReadableDatabase } from '../../storage/read/readable-database.ts'
 import { sourcesOf } from '../../storage/read/inheritance.ts'
@@ -50,7 +51,8 @@ export class Scope {
   /** Identifies the selected keys at all revisions. */
   get id (): string {
     const { isPrefix, separator, path } = this.selection
-    return `${this.tenant} ${isPrefix} ${Boolean(separator)} ${path}`
+    // A cache keeps the id, and a path can be as long as a request line.
+    return hash('sha256', `${this.tenant} ${isPrefix} ${Boolean(separator)} ${path}`, 'base64')
   }
 
   /** Returns true if the change can alter the selected keys or this scope. */

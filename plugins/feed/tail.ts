@@ -1,9 +1,12 @@
+import { Slabs } from '../../lib/own-memory.ts'
 import { escapeLineSeparators } from '../../model/json/raw-json.ts'
 import { isCatalogChange } from '../../model/types.ts'
 import { StoredChange, type Change } from '../../storage/rows/change.ts'
 
 /** Format of a stream: server-sent events, or one JSON object per line. */
 export type Framing = 'sse' | 'ndjson'
+
+const encodedForms = new Slabs()
 
 /** A change with its encoded forms, which all streams share. */
 export class Frame {
@@ -16,8 +19,8 @@ export class Frame {
   }
 
   encode (framing: Framing): Buffer {
-    if (framing === 'sse') return (this.#sse ??= encodeChanges([this.change], framing))
-    return (this.#line ??= encodeChanges([this.change], framing))
+    if (framing === 'sse') return (this.#sse ??= encodedForms.copy(encodeChanges([this.change], framing)))
+    return (this.#line ??= encodedForms.copy(encodeChanges([this.change], framing)))
   }
 }
 
@@ -62,7 +65,7 @@ export function encodeProgress (framing: Framing, lastRevision: number, atEnd: b
 let lastProgress = { text: '', bytes: Buffer.alloc(0) }
 
 /** Approximate memory for the objects of one frame. */
-const frameOverheadBytes = 400
+const frameOverheadBytes = 800
 
 const nearChangesMax = 256
 const nearBytesMax = 32 * 1024

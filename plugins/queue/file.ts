@@ -1,6 +1,7 @@
 import { constants } from 'node:fs'
 import { open, rename, unlink, type FileHandle } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { ownBytes } from '../../lib/own-memory.ts'
 import { syncDirectory } from '../../lib/disk/directory.ts'
 import { decodeBlocks, encodeBlock, headerBytes, newHeader, type QueueEvent } from './blocks.ts'
 
@@ -57,7 +58,7 @@ export class QueueFile {
       await handle.sync()
       const writes = new Map<number, Buffer>()
       for (const event of events) {
-        if (event.kind === 'added') writes.set(event.number, Buffer.from(event.bytes))
+        if (event.kind === 'added') writes.set(event.number, ownBytes(event.bytes))
         else writes.delete(event.number)
       }
       return new QueueFile(path, handle, bytes.subarray(0, headerBytes), length, writes)

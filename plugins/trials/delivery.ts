@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { ownBytes } from '../../lib/own-memory.ts'
 import { jsonWith, timestampText } from '../../model/json/raw-json.ts'
 import { withdrawalStartOf } from '../../model/proposal-record.ts'
 import { servedTrialOf } from '../../model/rollout-record.ts'
@@ -261,6 +262,6 @@ function encodeLines (
     const from = inherit ? difference.from : undefined
     lines.push(jsonWith({ revision, timestamp, type, tenant, collection, key, from }, { data }))
   }
-  const bytes = Buffer.from(`${lines.join('\n')}\n`)
+  const bytes = ownBytes(Buffer.from(`${lines.join('\n')}\n`))
   return { id, bytes, digest: hash('sha1', bytes) }
 }

@@ -1,3 +1,4 @@
+import { ownBytes } from '../../lib/own-memory.ts'
 import type { Expiry } from '../../model/types.ts'
 import type { Catalog } from '../rows/catalog.ts'
 import { RowMap, type CachedKey, type RowCache } from './row-cache.ts'
@@ -59,7 +60,7 @@ export class PendingValue implements CachedKey, KeyState {
 
   /** Returns the row for the family `entries`. */
   encode (): Buffer {
-    return (this.row ??= encodeValue(this.change))
+    return (this.row ??= ownBytes(encodeValue(this.change)))
   }
 }
 

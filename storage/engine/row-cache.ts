@@ -1,3 +1,4 @@
+import { bufferOverheadBytes, ownBytes, ownText } from '../../lib/own-memory.ts'
 import { requestKey, valueKey } from '../rows/keys.ts'
 import { KeyFilter } from './key-filter.ts'
 import type { RowKey, Store } from '../rows/store.ts'
@@ -67,7 +68,7 @@ interface Slot {
 }
 
 /** Approximate memory per row for its name, map slot and buffer object. */
-const rowOverheadBytes = 200
+const rowOverheadBytes = 150 + bufferOverheadBytes
 
 /** Approximate memory for the map of a collection. */
 const collectionOverheadBytes = 500
@@ -168,7 +169,7 @@ export class RowCache {
     }
     const slot = this.#slotOf(row)
     this.#youngBytes += (value?.length ?? 0) - (slot.value?.length ?? 0)
-    slot.value = value
+    slot.value = value && ownBytes(value)
     this.#limit()
   }
 
@@ -179,7 +180,7 @@ export class RowCache {
     const slot = this.#old.get(row) ?? { value: undefined, read: null }
     this.#limit()
     const { collections } = this.#young
-    this.#young.set(row, slot)
+    this.#young.set({ tenant: row.tenant, collection: row.collection, key: ownText(row.key) }, slot)
     this.#youngBytes += row.key.length + (slot.value?.length ?? 0) + rowOverheadBytes +
       (this.#young.collections - collections) * collectionOverheadBytes
     return slot
@@ -211,7 +212,7 @@ export class RowCache {
       this.#writtenEvictions = evictions
       slots.forEach((slot, at) => {
         if (slot.value !== undefined) return
-        slot.value = values[at]
+        slot.value = values[at] && ownBytes(values[at])
         this.#youngBytes += slot.value?.length ?? 0
       })
       this.#limit()

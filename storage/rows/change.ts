@@ -1,3 +1,4 @@
+import { ownBytes } from '../../lib/own-memory.ts'
 import type { Attribution } from '../../model/access.ts'
 import { BinaryReader, BinaryWriter, writeU32 } from '../../lib/binary.ts'
 import { escaped } from '../../model/json/raw-json.ts'
@@ -102,7 +103,7 @@ export function encodeChange (scope: Scope, fields: ChangeFields): StoredChange 
   const end = out.u8(closingBrace).length
   writeU32(target, recordFlag | (end - start), start - recordHeaderBytes)
   if (isShared) slabEnd = end
-  return new StoredChange(revision, isShared ? slab : target.subarray(0, end), start, end, scope)
+  return new StoredChange(revision, isShared ? slab : ownBytes(target.subarray(0, end)), start, end, scope)
 }
 
 /**

@@ -116,7 +116,8 @@ export class Update {
     let update = this.collections.get(collection)
     if (update === undefined) {
       update = { exists: true, isWhole: false, entries: new Map() }
-      this.collections.set(collection, update)
+      // The name can be a substring that keeps a whole chunk of the feed in memory.
+      this.collections.set(Buffer.from(collection).toString(), update)
     }
     update.entries.set(key, entry)
     if (isExpired) (update.expired ??= new Set()).add(key)
