@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
+import { ownBytes } from '../../lib/own-memory.ts'
 import { BinaryReader, BinaryWriter } from '../../lib/binary.ts'
 import { Problem } from '../../model/problem.ts'
 import { decodeDraft, encodeDraft, UnknownCommandError } from '../../model/command.ts'
@@ -121,7 +122,7 @@ export class Queue {
     const timeoutSeconds = draft.idempotency === undefined ? seconds : Math.min(seconds, idempotencySeconds)
     const { after, ...receipt } = raft.receipts.issue(timeoutSeconds * 1000, true)
     const write: QueuedWrite = { acceptedAt: Date.now(), after, origin, draft: { ...draft, receipt } }
-    const bytes = encodeQueuedWrite(write)
+    const bytes = ownBytes(encodeQueuedWrite(write))
     const owner = ownerOf(this.#options.database, draft.author)
     this.#assertSpace(owner, bytes.length)
     const number = this.#nextNumber++
@@ -136,7 +137,8 @@ export class Queue {
       this.#count(owner, -1, -bytes.length)
     }
     onTimed?.({ queue: Math.round((performance.now() - startedAt) * 1000) / 1000 })
-    this.#push(number, bytes.length, write)
+    // The values of `write` would keep the buffers of its request in memory.
+    this.#push(number, bytes.length, decodeQueuedWrite(bytes))
     this.start()
     if (raft.isLeaving || raft.isRemoved) await this.#waitUntilSent(number, text)
     return text

@@ -59,6 +59,8 @@ test('keeps no pool of buffers for a request, on the leader or on a follower', a
     proposals: (at) => call('POST', '/imports', { propose: true, changes: [{ ...change(at), key: `p${at}` }] }),
   }
   for (const [name, run] of Object.entries(cases)) await assertKeepsNoPools(t, name, run)
+  await leader.app.close()
+  await assertKeepsNoPools(t, 'queued writes', (at) => call('POST', '/changes?ack=queue', change(at)))
 })
 
 test('keeps the cache of values within its size, if keys and values are views', async (t) => {
