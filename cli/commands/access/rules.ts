@@ -69,7 +69,8 @@ function printRemoved (before: Rule, after: Rule): void {
 /** Without a rule, the tokens of a person only lack permissions. A later rule for the same name gives them back. */
 async function warnAboutTokens (url: string, subject: string): Promise<void> {
   if (!subject.startsWith('user:')) return
-  const identity = subject.slice('user:'.length)
+  const name = subject.slice('user:'.length)
+  const identity = name.includes(':') ? name : name.replaceAll('%3A', ':').replaceAll('%25', '%')
   const names: string[] = []
   try {
     for await (const { name, creator } of readList<Token>(await openStreamCall(url), '/tokens')) {
@@ -90,6 +91,9 @@ async function warnAboutIssuer (call: Call, subject: string): Promise<void> {
   const [, issuer] = /^\w+:([^:]+):/.exec(subject) ?? []
   if (issuer !== undefined && !issuers.some(({ name }) => name === issuer)) {
     printWarning(`there is no issuer ${issuer} yet. To list the issuers, run: changewell issuers`)
+    const [, altName] = /^user:((?:DNS|URI|IP Address|email|othername):.+)/.exec(subject) ?? []
+    if (altName === undefined) return
+    printWarning(`for a certificate, write user:${altName.replaceAll('%', '%25').replaceAll(':', '%3A')}`)
   } else if (issuer === undefined && issuers.length > 0) {
     printWarning('this rule applies only to files and certificates. For a JWT, write user:ISSUER:NAME.')
   }
