@@ -2,6 +2,7 @@ import { constants, Http2ServerResponse, type ServerHttp2Stream } from 'node:htt
 import type { FastifyInstance, FastifyReply } from 'fastify'
 import { Problem } from '../../model/problem.ts'
 import { isLongUpload } from '../http/long-uploads.ts'
+import { clientLeft } from '../http/problems/client-left.ts'
 
 /**
  * Adds the properties `destroyed` and `closed`, which HTTP/1.1 responses have. These properties show whether the client
@@ -14,6 +15,16 @@ Object.defineProperties(Http2Response.prototype, {
   destroyed: { get (this: Http2ServerResponse) { return this.stream.destroyed } },
   closed: { get (this: Http2ServerResponse) { return this.stream.closed } },
 })
+
+/**
+ * Node.js ends the body of an aborted HTTP/2 request as if it were complete. Without a `Content-Length`, a route would
+ * store a part of a text as its value.
+ */
+export function rejectAbortedRequests (app: FastifyInstance): void {
+  app.addHook('preValidation', ({ raw }, _reply, next) => {
+    next(raw.httpVersionMajor === 2 && raw.aborted ? clientLeft() : undefined)
+  })
+}
 
 /** States of a stream whose request is incomplete. */
 const incompleteStates: unknown[] = [

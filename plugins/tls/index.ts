@@ -4,7 +4,7 @@ import fp from 'fastify-plugin'
 import { unusedGraceMs } from '../http/shutdown.ts'
 import { clientCertificates } from './client-certificate.ts'
 import { logFailedHandshakes } from './handshake-failure.ts'
-import { limitRequestTime } from './http2.ts'
+import { limitRequestTime, rejectAbortedRequests } from './http2.ts'
 import { tlsMetrics } from './metrics.ts'
 import { keepDataOfPausedSockets } from '../connections/paused-socket.ts'
 import type { Tls } from './tls.ts'
@@ -41,7 +41,10 @@ async function tlsPlugin (app: FastifyInstance, { tls }: TlsPluginOptions): Prom
     logFailedHandshakes(server, app.log)
     keepDataOfPausedSockets(server)
   }
-  if (app.config.http2) limitRequestTime(app, app.config.requestTimeoutSeconds)
+  if (app.config.http2) {
+    limitRequestTime(app, app.config.requestTimeoutSeconds)
+    rejectAbortedRequests(app)
+  }
   clientCertificates(app)
   tlsMetrics(app.metrics.registry, tls.credentials)
   app.addHook('onClose', () => tls.close())
