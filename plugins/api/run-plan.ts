@@ -5,6 +5,7 @@ import { Slices } from '../../lib/pacing/slices.ts'
 import { jsonArray, jsonBytesWith } from '../../model/json/raw-json.ts'
 import { validateMessage } from '../../model/names.ts'
 import { Problem, type ProblemCode } from '../../model/problem.ts'
+import { clientLeft } from '../http/problems/client-left.ts'
 import type { Operation } from '../../model/types.ts'
 import type { PlannedOperation } from '../../storage/plan/planned-changes.ts'
 import { addSealedDefaults } from '../../storage/plan/sealed-defaults.ts'
@@ -123,7 +124,7 @@ function operationsOf ({ body, headers }: PlanRequest, { changes, defaultMessage
 /** A client that has left may have given up long ago, and would not learn which changes were made. */
 function writeUnlessLeft (request: FastifyRequest, reply: FastifyReply, write: WriteRequest): Promise<object> {
   const refusal = (): Problem | null => (
-    request.socket.destroyed ? new Problem('BAD_REQUEST', { reason: 'the client has closed the connection' }) : null)
+    request.socket.destroyed ? clientLeft() : null)
   return request.server.write(request, reply, { ...write, refusal }, ({ written, revision }) => (
     { previous: written[0]!.revision - 1, revision }))
 }

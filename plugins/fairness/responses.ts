@@ -1,5 +1,6 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteHandlerMethod } from 'fastify'
 import { Problem } from '../../model/problem.ts'
+import { clientLeft } from '../http/problems/client-left.ts'
 import { FairSemaphore } from './fair-semaphore.ts'
 import { heapBytes } from './heap.ts'
 import { FairLimit } from './fair-limit.ts'
@@ -80,7 +81,7 @@ export class Responses {
   inTurn<Result> (request: FastifyRequest, task: () => Result | PromiseLike<Result>): Promise<Result> {
     const { owner } = request
     return this.turns.run(owner, async (endTurn) => {
-      if (request.socket.destroyed) throw new Problem('BAD_REQUEST', { reason: 'the client has closed the connection' })
+      if (request.socket.destroyed) throw clientLeft()
       // A task that returns its reply would otherwise last until the client has read the response.
       request.endTurn = endTurn
       let yieldedBytes = 0

@@ -8,6 +8,7 @@ import type { WriteDraft } from '../../../model/types.ts'
 import { allowLongUpload } from '../../http/long-uploads.ts'
 import { LargeBody, parseIfSmall } from '../../http/json/large-body.ts'
 import { envelopeLimits } from '../../http/json/limits.ts'
+import { clientLeft } from '../../http/problems/client-left.ts'
 import { explain } from '../../http/problems/reason.ts'
 import { toProblem } from '../../http/problems/translate.ts'
 import { onStalled } from '../../http/stalled-clients/index.ts'
@@ -50,6 +51,8 @@ export class Uploads {
   /** Sends the response while the request is still arriving. */
   open (request: FastifyRequest, reply: FastifyReply, body: Readable): FastifyReply {
     assertNoOptions(request)
+    // Only the event `close` would end the upload, and it has passed.
+    if (reply.raw.destroyed) throw clientLeft()
     const { config, database } = this.#app
     const origin = { requestId: request.id, traceparent: request.traceparent ?? undefined }
     const limits = envelopeLimits(config)

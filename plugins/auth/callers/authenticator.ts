@@ -74,7 +74,8 @@ export class Authenticator {
       return { kind: 'certificate', identity, validUntil: () => expiresAt }
     }
     const [, scheme = '', credentials = ''] = /^([A-Za-z]+) +(\S+) *$/.exec(authorization) ?? []
-    const address = clientNetwork(request.ip)
+    // A connection has no address after a reset. All such requests share one limit.
+    const address = clientNetwork(request.ip ?? 'unknown')
     if (scheme.toLowerCase() === 'bearer') return this.#bearer(credentials, address)
     if (scheme.toLowerCase() === 'basic') return this.#basic(credentials, address)
     throw this.#unauthenticated('the Authorization header is malformed or has an unsupported scheme')

@@ -1,7 +1,9 @@
 import type { Readable } from 'node:stream'
 import { errorCodes, type FastifyInstance, type FastifyRequest } from 'fastify'
 import fp from 'fastify-plugin'
+import { Problem } from '../../../model/problem.ts'
 import { assertPlainUtf8 } from '../checks.ts'
+import { clientLeft } from '../problems/client-left.ts'
 import { responseOf } from '../raw-bodies.ts'
 import { LargeBody, parseIfSmall } from './large-body.ts'
 import { envelopeLimits } from './limits.ts'
@@ -65,6 +67,7 @@ function parseLargeBodies (app: FastifyInstance): void {
 /** Reads only the first part of the body, so that the node can respond before the client has sent all of it. */
 async function isEmpty (body: Readable): Promise<boolean> {
   const { done } = await body.iterator({ destroyOnReturn: false })[Symbol.asyncIterator]().next()
+    .catch((error) => { throw error instanceof Problem ? error : clientLeft() })
   return done === true
 }
 

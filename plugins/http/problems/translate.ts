@@ -3,6 +3,7 @@ import type { ErrorObject } from 'ajv'
 import { Problem } from '../../../model/problem.ts'
 import { ReadError } from '../../../storage/rows/store.ts'
 import { wrongConsulAddress } from '../consul-address.ts'
+import { clientLeft } from './client-left.ts'
 import { explain, type RequestPart } from './reason.ts'
 
 /**
@@ -13,6 +14,8 @@ export function toProblem (error: unknown, request: FastifyRequest): Problem {
   if (error instanceof Problem && error.code === 'ROUTE_NOT_FOUND') {
     return wrongConsulAddress((error as Problem<'ROUTE_NOT_FOUND'>).params.path) ?? error
   }
+  // The checker gives this code to each check that it skips, also if its client has left.
+  if (error instanceof Problem && error.code === 'SCHEMA_CHECKS_BUSY' && request.socket.destroyed) return clientLeft()
   if (error instanceof Problem) return error
   if (error instanceof ReadError) return new Problem('STORAGE_FAILED', { reason: error.message }, { cause: error })
   if (!(error instanceof Error)) return internal(new Error(`thrown value is not an error: ${String(error)}`), request)
