@@ -94,7 +94,7 @@ function nextSteps ({ clusterId, restored, revision, oldFiles }: RecoveredCluste
 The data up to revision ${restored} is now the cluster ${clusterId}. New changes start after revision ${revision}.
 ${taken}
 1. Start this node.
-2. Start the other nodes with empty data directories and CHANGEWELL_PEERS or CHANGEWELL_JOIN, so that they join this node.
+2. Start the other nodes with empty data directories and CHANGEWELL_JOIN, so that they join this node.
 3. When the new cluster works, delete the log and the node id of the old cluster: ${oldFiles}
 `
 }

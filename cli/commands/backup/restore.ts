@@ -62,7 +62,7 @@ async function restoreCluster (path: string, dataDir: string, flags: TakeOverFla
     stdout.write(`Restored ${content} up to revision ${restored} as cluster ${clusterId}. New changes start after revision ${revision}.\n` +
       describe(taken) +
       `Start the first node: CHANGEWELL_DATA_DIR=${dataDir} changewell serve\n` +
-      'Then start the other nodes with empty data directories and CHANGEWELL_PEERS or CHANGEWELL_JOIN, so that they join.\n')
+      'Then start the other nodes with empty data directories and CHANGEWELL_JOIN, so that they join.\n')
     if (tenant !== undefined) warnOfOmittedInheritance('the backup', tenant.name)
     if (wasSecured && !taken.isSecured) {
       stderr.write('changewell: the original required authentication, but the backup contains no tokens. Every caller has all ' +
