@@ -24,6 +24,8 @@ async function consul (app: FastifyInstance): Promise<void> {
     reply.headers(browserHeaders)
     // A value can have any media type, even one that Fastify would reject as malformed.
     delete request.headers['content-type']
+    // Without a type and a length, Fastify would ignore the body of an HTTP/2 request.
+    if (request.method === 'PUT') request.headers['content-type'] = 'application/octet-stream'
     if (request.method === 'GET' && /^\/v1\/kv(\?|$)/.test(request.url)) {
       // The location is relative, because a proxy can add a prefix.
       reply.redirect(request.url.replace('/v1/kv', 'kv/'), 301)
