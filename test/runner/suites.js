@@ -15,7 +15,8 @@ const folders = {
     'test/stalled-clients',
   ],
   ecosystem: [
-    'clients/java', 'clients/spring', 'test/bench', 'test/console', 'test/deploy', 'test/discovery/network',
+    'clients/java', 'clients/spring', 'test/bench', 'test/broken-connections',
+    'test/console', 'test/deploy', 'test/discovery/network',
     'test/docs/clients', 'test/kubernetes', 'test/proxies', 'test/rollouts/weather', 'test/sick-nodes', 'test/upgrade',
   ],
 }
@@ -44,7 +45,7 @@ const ecosystem = {
   'test/flags': ['providers'],
   'test/rollouts': ['apply', 'chat', 'prometheus', 'warnings'],
   'test/sealed': ['recipes', 'terminal'],
-  'test/tls': ['curl-and-openssl'],
+  'test/tls': ['alternative-names', 'curl-and-openssl'],
   'test/transfer': ['incomplete-sources', 'other-readers', 'small-heap'],
   'test/tree': ['git', 'helm', 'hooks', 'left-out-jobs', 'other-readers'],
   'test/uploads': ['clients'],
