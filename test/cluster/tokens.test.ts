@@ -29,6 +29,8 @@ t.test('revokes a token on every node, during a partition and after a change of 
   const root = bearer('root')
   const old = await cluster.leader()
   const others = await cluster.followers()
+  // The node must stop trusting its tokens before it is stale, which takes five election timeouts.
+  t.equal((await old.call('PUT', '/cluster/settings', { electionMs: 2000 })).status, 200)
   await old.call('POST', '/tenants', { name: 'acme' }, root)
   await old.call('PUT', '/rules/user:ann', { read: ['initech'] }, root)
   const [leaked, kept] = [await issue(old, '/tokens', { name: 'leaked', read: ['*'] }, root), await issue(others[0]!, '/tokens', { name: 'kept', read: ['*'] }, root)]
@@ -46,7 +48,8 @@ t.test('revokes a token on every node, during a partition and after a change of 
     codeAt(old, leaked), codeAt(old, kept), codeAt(old, root), codeAt(old, bearer('ann'), '/tenants/acme?consistency=local'),
     codeAt(old, bearer('ann'), '/tenants/initech?consistency=local'), codeAt(old, bearer('ann')),
   ]), ['NOT_READY', 'NOT_READY', 200, 200, 'NOT_READY', 'NOT_READY'], 'only the rights in the files remain')
-  t.equal(ofFile.problem, null)
+  await ofFile.ended
+  t.equal(ofFile.problem?.code, 'NODE_STALE', 'a stream with these rights lasts until the node is stale')
 
   await old.kill()
   await old.start()
