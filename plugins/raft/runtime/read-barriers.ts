@@ -25,14 +25,15 @@ const retryTicks = 3
 
 /**
  * Linearizable reads (Raft thesis, section 6.4). Each read waits until this node has applied every write that was
- * acknowledged before the read. At most one request to the leader is in flight. The request serves all reads that
- * arrived before it was sent.
+ * acknowledged before the read. One request to the leader is in flight, unless it is late. A request serves all reads
+ * that arrived before it was sent.
  */
 export class ReadBarriers {
   readonly #options: ReadBarriersOptions
   #waiting: WaitingRead[] = []
   #closed: Error | null = null
-  #request: { context: string, ticks: number, reads: WaitingRead[] } | null = null
+  /** The request in flight and its repetitions. Each stays valid, because a distant leader always responds late. */
+  readonly #requests: { context: string, ticks: number, reads: WaitingRead[] }[] = []
 
   constructor (options: ReadBarriersOptions) {
     this.#options = options
@@ -42,47 +43,59 @@ export class ReadBarriers {
     if (this.#closed !== null) return Promise.reject(this.#closed)
     return new Promise((resolve, reject) => {
       this.#waiting.push({ deadline: performance.now() + this.#options.timeoutMs, resolve, reject })
-      if (this.#request === null) this.#options.wake()
+      if (this.#requests.length === 0) this.#options.wake()
     })
   }
 
   /** Sends a request for all waiting reads, unless another request is in flight. */
   request (): void {
-    if (this.#request !== null || this.#waiting.length === 0) return
-    const context = this.#options.requestReadIndex()
-    if (context === null) return
-    this.#request = { context, ticks: 0, reads: this.#waiting }
-    this.#waiting = []
+    if (this.#requests.length === 0 && this.#waiting.length > 0) this.#send()
   }
 
   /** Call this when the database contains all entries up to the read index of the request. */
   applied (context: string): void {
-    if (this.#request?.context !== context) return
-    const { reads } = this.#request
-    this.#request = null
-    for (const { resolve } of reads) resolve()
+    const position = this.#requests.findIndex((request) => request.context === context)
+    if (position === -1) return
+    for (const { reads } of this.#requests.splice(0, position + 1)) {
+      for (const { resolve } of reads) resolve()
+    }
     if (this.#waiting.length > 0) this.#options.wake()
   }
 
   /** Call this when a request was lost. The next request serves the reads of the lost request. */
   lost (context: string): void {
-    if (this.#request?.context !== context) return
-    this.#waiting = [...this.#request.reads, ...this.#waiting]
-    this.#request = null
+    if (this.#requests.at(-1)?.context !== context) return
+    this.#waiting = this.#takeAll()
     this.#options.wake()
   }
 
   tick (): void {
-    this.#retryIfLost()
-    if (this.#request !== null) this.#request.reads = this.#rejectExpired(this.#request.reads)
+    this.#retryIfLate()
+    for (const request of this.#requests) request.reads = this.#rejectExpired(request.reads)
+    while (this.#requests.length > 1 && this.#requests[0]!.reads.length === 0) this.#requests.shift()
     this.#waiting = this.#rejectExpired(this.#waiting)
   }
 
-  /** Does not retry a confirmed read. A retry would return a newer index, and a slow node might never reach it. */
-  #retryIfLost (): void {
-    const request = this.#request
-    if (request === null || this.#options.isConfirmed(request.context)) return
-    if (++request.ticks > retryTicks) this.lost(request.context)
+  #send (): boolean {
+    const context = this.#options.requestReadIndex()
+    if (context === null) return false
+    this.#requests.push({ context, ticks: 0, reads: this.#waiting })
+    this.#waiting = []
+    return true
+  }
+
+  /** Does not retry a confirmed read, which only waits until this node has applied its index. */
+  #retryIfLate (): void {
+    const newest = this.#requests.at(-1)
+    if (newest === undefined || this.#requests.some(({ context }) => this.#options.isConfirmed(context))) return
+    if (++newest.ticks <= retryTicks) return
+    const hasLeader = this.#send()
+    if (!hasLeader) this.lost(newest.context)
+  }
+
+  /** Removes all reads, and returns them with the oldest first. */
+  #takeAll (): WaitingRead[] {
+    return [...this.#requests.splice(0).flatMap(({ reads }) => reads), ...this.#waiting.splice(0)]
   }
 
   /** Rejects the reads that reached their deadline, and returns the others. */
@@ -97,9 +110,6 @@ export class ReadBarriers {
   /** Rejects all waiting reads, and all later ones. */
   close (error: Error): void {
     this.#closed ??= error
-    const reads = [...this.#request?.reads ?? [], ...this.#waiting]
-    this.#request = null
-    this.#waiting = []
-    for (const { reject } of reads) reject(error)
+    for (const { reject } of this.#takeAll()) reject(error)
   }
 }

@@ -37,3 +37,18 @@ test('rejects a read and reports the reason if the node does not catch up in tim
   barriers.tick()
   await t.rejects(read, { code: 'NOT_READY', params: { reason: 'the node is catching up' } })
 })
+
+test('accepts the late response of a distant leader, but only for the reads before its request', async (t) => {
+  const { barriers, requests } = build(60_000)
+  const served: string[] = []
+  void barriers.wait().then(() => served.push('early'))
+  void barriers.wait().then(() => served.push('late'))
+  for (let n = 0; n < 8; n++) barriers.tick()
+  t.strictSame(requests, ['read 0', 'read 1', 'read 2'])
+  barriers.applied('read 0')
+  await Promise.resolve()
+  t.strictSame(served, ['early'])
+  barriers.applied('read 1')
+  await Promise.resolve()
+  t.strictSame(served, ['early', 'late'])
+})
