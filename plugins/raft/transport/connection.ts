@@ -17,6 +17,12 @@ export interface ConnectionOptions {
 /** The connection is closed after this many ping intervals without data. */
 const silentIntervalsMax = 3
 
+/**
+ * A ping needs a full Ethernet packet. Otherwise, a leader whose network loses large packets would keep its quorum with
+ * heartbeats, although no large write reaches it.
+ */
+const pingPadding = Buffer.alloc(1500)
+
 /** A connection between two nodes after the handshake. Closes itself on errors, invalid data and timeouts. */
 export class Connection {
   readonly writer: FrameWriter
@@ -54,7 +60,7 @@ export class Connection {
     })
     if (head.length > 0) receive(head)
     // Send the first ping at once. The pong contains the clock of the peer, which this node needs before it can lead.
-    if (options.sendsPings) this.writer.writeFrame(frameKinds.ping)
+    if (options.sendsPings) this.writer.writeFrame(frameKinds.ping, [pingPadding])
   }
 
   close (reason: string): void {
@@ -73,7 +79,7 @@ export class Connection {
       silentIntervals = hasReceived ? 0 : silentIntervals + 1
       hasReceived = false
       if (silentIntervals >= silentIntervalsMax) this.close(`no data received for ${idleMs} ms`)
-      else if (sendsPings) this.writer.writeFrame(frameKinds.ping)
+      else if (sendsPings) this.writer.writeFrame(frameKinds.ping, [pingPadding])
     }, idleMs / silentIntervalsMax).unref()
     return { reset: () => { hasReceived = true }, stop: () => { clearInterval(timer) } }
   }

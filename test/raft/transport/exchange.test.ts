@@ -102,6 +102,6 @@ t.test('keeps an idle connection open with pings', async (t) => {
   const [nodeA, nodeB] = nodes as Pair
   await connectAll(nodes)
   const before = nodeA.peer(b).bytesReceived
-  await waitFor(() => nodeA.peer(b).bytesReceived > before + 50 && nodeB.peer(a).bytesReceived > 50, 'pings and pongs')
+  await waitFor(() => nodeA.peer(b).bytesReceived > before + 7500 && nodeB.peer(a).bytesReceived > 7500, 'pings and pongs')
   t.ok(nodeA.peer(b).lastSeen !== null)
 })
