@@ -5,6 +5,7 @@ import type { AddressBook } from './membership/address-book.ts'
 import type { Availability } from './membership/availability.ts'
 import { Drains } from './membership/drains.ts'
 import { LeadershipLog } from './membership/leadership-log.ts'
+import { bestTransferee } from './membership/leadership-transfer.ts'
 import { withNodeNames } from './membership/node-names-log.ts'
 import { PeerLocator } from './membership/peer-locator.ts'
 import type { ReachabilityCheck } from './membership/reachability-check.ts'
@@ -63,6 +64,13 @@ export class ActiveNode {
         leadership.changed(state, this.runtime.status.term)
       },
       onTrace: (event) => leadership.trace(event),
+      onLeaderDiskHang: () => {
+        const { members, transferee } = this.runtime.status
+        const best = bestTransferee(members, database.nodes, nodeId)
+        if (transferee !== null || best === null) return
+        logger.warn({ transferee: best }, 'disk does not respond, transferring leadership')
+        this.runtime.transferLeadership(best)
+      },
       onDiskRefusal: (error) => {
         availability.diskError = error
         if (error !== null) logger.error({ err: error }, 'raft log append failed, retrying')

@@ -341,6 +341,11 @@ export class Database {
     return this.#writer.written
   }
 
+  /** The error after which the database applies no more entries, or null. */
+  get failure (): Error | null {
+    return this.#failure
+  }
+
   /** Stores the pending values up to the revision `until`, in steps. Entries can be applied at the same time. */
   async storeValues (until = Number.MAX_SAFE_INTEGER): Promise<void> {
     while (this.#pending.since <= until) {

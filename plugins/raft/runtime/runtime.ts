@@ -15,6 +15,7 @@ import type { WriteTimer } from './write-timer.ts'
 import { Applier, type AppliedOutcome } from './applier.ts'
 import { CatchUpMonitor } from './catch-up-monitor.ts'
 import { configurationOf } from './configuration-row.ts'
+import { DiskWatch } from './disk-watch.ts'
 import { Driver } from './driver.ts'
 import { ExpiryClock, type LeaderTime } from './expiry-clock.ts'
 import { IndexTimes } from './index-times.ts'
@@ -57,6 +58,8 @@ export interface RuntimeOptions {
   onTrace?: (event: TraceEvent) => void
   /** Called with the error when the log rejects appends, and with null before each retry. */
   onDiskRefusal?: (error: Error | null) => void
+  /** Called on each tick of a leader whose disk has hung for half of `diskSeconds`, unlike those of its followers. */
+  onLeaderDiskHang?: () => void
   /** Called when storage fails. The node cannot write until it is restarted. */
   onFailure: (error: Error) => void
 }
@@ -84,6 +87,7 @@ export class Runtime {
   /** The end of the log that is on the disk of this node. */
   readonly #durable = new IndexTimes()
   readonly #committed = new IndexTimes()
+  readonly #diskWatch = new DiskWatch()
   #softState: SoftState = { leader: null, role: 'follower' }
   /** The term in which this node last became the leader. */
   #leaderTerm = 0
@@ -451,10 +455,20 @@ export class Runtime {
 
   #tick (): void {
     if (this.#failure !== null) return
+    // The database also writes in the background, when no entry is being applied.
+    const { failure } = this.#options.database
+    if (failure !== null) return this.#fail(failure)
     this.#driver.tick()
+    if (this.isLeader) this.#watchDisk()
     this.#barriers.tick()
     this.#updateClock()
     this.#scheduleTurn()
+  }
+
+  #watchDisk (): void {
+    const { durableIndex, status: { lastIndex, commit } } = this.#core
+    const hangs = this.#diskWatch.tick({ lastIndex, durableIndex, commit }, this.#diskTicksMax() / 2)
+    if (hangs) this.#options.onLeaderDiskHang?.()
   }
 
   /** Heartbeat interval and election timeout are cluster settings, which can change while the node runs. */
