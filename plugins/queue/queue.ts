@@ -93,6 +93,11 @@ export class Queue {
     return this.#bytes
   }
 
+  /** See `QueueFile.failure`. */
+  get failure (): Error | null {
+    return this.#options.file.failure
+  }
+
   get waitsFor (): string | null {
     return this.#options.file.failure?.message ?? this.#waitsFor
   }

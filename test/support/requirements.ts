@@ -26,6 +26,7 @@ const packages = {
   promtool: 'Debian package: prometheus',
   python3: 'Debian package: python3',
   staticcheck: 'go install honnef.co/go/tools/cmd/staticcheck@v0.8.2',
+  strace: 'Debian package: strace',
   traefik: 'conda-forge package: traefik',
   varnishd: 'Debian package: varnish',
 }

@@ -13,6 +13,7 @@ import { settingsTable } from './settings-table.ts'
 import { version } from '../../../app/version.ts'
 import { banner } from './banner.ts'
 import { exitNow, threadPoolIdle } from './exit.ts'
+import { exitAfterDiskError } from './exit-after-disk-error.ts'
 import { listenAddress } from './listen-address.ts'
 import { explainStartFailure, ofPeers } from '../../failures/start-failure.ts'
 
@@ -92,6 +93,7 @@ async function start (config: Config): Promise<void> {
   if (process.send !== undefined && !process.connected) return close()
   process.once('disconnect', close)
   await listen(app, config, log)
+  exitAfterDiskError(app)
 }
 
 function shutdownMsMax ({ shutdownSeconds }: Config): number {
