@@ -76,7 +76,7 @@ async function health (app: FastifyInstance, { version }: { version: string }): 
       operationId: 'setService',
       tags,
       summary: 'Drain or restore a node',
-      description: 'Takes this node out of service before maintenance, or returns it to service. `/readyz` returns 503 while the node is drained, so load balancers stop sending requests. The node still serves the requests that it gets.',
+      description: 'Takes this node out of service before maintenance, or returns it to service. `/readyz` returns 503 while the node is drained, so load balancers stop sending requests. The node ends its streams if another node accepts readers, and still serves other requests.',
       body: Drain,
       response: { 200: Health },
     },
