@@ -206,7 +206,7 @@ const schemas = {
   logSegmentBytes: bytes(16 * MiB, 64 * KiB, 1 * GiB, 'Size of a segment file of the Raft log'),
   flushLogBytes: bytes(64 * MiB, 64 * KiB, 16 * GiB,
     'Growth of the Raft log that triggers a database flush and a truncation of the log'),
-  diskSeconds: seconds(5, 1, 3600, 'Disk timeout. If a disk operation takes longer, the node becomes unready, and a leader steps down.'),
+  diskSeconds: seconds(5, 1, 3600, 'Disk timeout. If a disk operation takes longer, the node becomes unready, and a leader steps down. A leader with faster followers transfers its leadership after half of this time.'),
   uncommittedBytesMax: bytes(64 * MiB, 64 * KiB, 16 * GiB,
     withReserve('Maximum size of writes that wait for a quorum, and of those that wait for validation hooks')),
   peerBufferBytesMax: bytes(64 * MiB, 1 * MiB, 16 * GiB, 'Send buffer for a slow peer. Messages are dropped when it is full.'),
