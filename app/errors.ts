@@ -859,7 +859,7 @@ export const errors: ErrorTable = {
   },
   NODE_STALE: {
     status: 503,
-    title: 'Stale node',
+    title: 'Node out of date',
     detail: ({ reason }) => `This node may lack the newest changes: ${sentence(reason)} Keep your data, and continue on another node. Pages of the feed and reads with consistency=local still work.`,
     headers: () => retryAfter(1),
     example: { reason: 'the disk does not respond' },

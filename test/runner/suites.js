@@ -135,7 +135,7 @@ const overflow = {
     'rolling-restart', 'urls',
   ],
   'test/app': ['plugins'],
-  'test/auth': ['leaks.property'],
+  'test/auth': ['leaks.property', 'permissive-cluster'],
   'test/auth/jwt': ['long-commands'],
   'test/backup': ['interruptions'],
   'test/cluster': ['disks', 'fault-tolerance', 'history-limits', 'many-readers', 'membership', 'recover', 'restart', 'second-cluster'],
