@@ -1,3 +1,4 @@
+import { ownBytes } from '../lib/own-memory.ts'
 import { accessActions, type AccessChange, type Attribution } from './access.ts'
 import { BinaryReader, BinaryWriter } from '../lib/binary.ts'
 import { supportedClusterVersion } from './cluster-version.ts'
@@ -280,7 +281,8 @@ interface EncodedHere extends Buffer {
  * its own commands. A WeakMap would do the same, but slows down each garbage collection.
  */
 export function encodeOwnCommand (command: Command): Buffer {
-  const data: EncodedHere = encodeCommand(command)
+  // The log would copy a view of the pool, and the copy would lack the command.
+  const data: EncodedHere = ownBytes(encodeCommand(command))
   data[decoded] = command
   return data
 }

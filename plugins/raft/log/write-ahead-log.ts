@@ -1,4 +1,4 @@
-import { Slabs } from '../../../lib/own-memory.ts'
+import { bufferOverheadBytes, ownBytes } from '../../../lib/own-memory.ts'
 import { makeDirectory } from '../../../lib/disk/directory.ts'
 import { LogError } from './errors.ts'
 import { requestBytesMax } from './format.ts'
@@ -17,7 +17,7 @@ const segmentBytesMax = 1024 * 1024 * 1024
 const appendBytesMax = 1024 * 1024 * 1024
 
 /** Approximate memory use of an entry in addition to its data. */
-const entryOverheadBytes = 192
+const entryOverheadBytes = 64 + bufferOverheadBytes
 
 /**
  * The Raft log: entries and hard state in segment files. New entries are visible immediately in `lastIndex`, `termOf`
@@ -257,7 +257,6 @@ export class WriteAheadLog {
  */
 class RecentEntries {
   readonly #bytesMax: number
-  readonly #slabs = new Slabs()
   #entries: (LogEntry | undefined)[] = []
   /**
    * Number of empty slots at the start of the array. Many slots are removed at once, because each removal moves all
@@ -282,7 +281,7 @@ class RecentEntries {
   }
 
   add (entry: LogEntry): void {
-    this.#entries.push({ ...entry, data: this.#slabs.copy(entry.data) })
+    this.#entries.push({ ...entry, data: ownBytes(entry.data) })
     this.#bytes += entry.data.length + entryOverheadBytes
   }
 
