@@ -3,11 +3,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { sendRequest, type BenchServer } from '../servers/bench-server.ts'
 import { startChangewell, startChangewellCluster } from '../servers/changewell.ts'
 import { Caller } from './caller.ts'
-import { CountedNode, counters, countingArgs, probeArgs, type Counts } from './counted-node.ts'
-import { operations, type Operation, type Setup } from './operations.ts'
+import { CountedNode, counters, countingArgs, probeArgs, type Costs, type Counts } from './counted-node.ts'
+import { operations, type Operation, type Setup, type Steps } from './operations.ts'
 
 /** The counts for one run, by the name of the operation. */
-export type Figures = Record<string, Counts>
+export type Figures = Record<string, Costs>
 
 /** Each figure is the minimum of these windows, because the first ones also compile code and fill caches. */
 const windows = 5
@@ -73,7 +73,7 @@ function timeout (): Promise<string> {
 }
 
 /** Each run starts on an idle node without timers, so the speed of the computer cannot change what the node does. */
-async function countOperation ({ runs, open }: Operation, setup: Setup): Promise<Counts> {
+async function countOperation ({ runs, open }: Operation, setup: Setup): Promise<Costs> {
   const { nodes, caller } = setup
   const node = nodes[0]!
   const steps = await open(setup)
@@ -91,11 +91,32 @@ async function countOperation ({ runs, open }: Operation, setup: Setup): Promise
     })
     if (sample !== null) samples.push(sample)
   }
+  const retained = await measureRetained(node, steps)
   steps.close?.()
   caller.close()
   const perRun = counters.map((counter) => {
     const total = Math.min(...samples.map((sample) => sample[counter]))
     return [counter, Number((total / runs).toPrecision(4))]
   })
-  return Object.fromEntries(perRun) as Counts
+  return { ...Object.fromEntries(perRun) as Counts, retained }
+}
+
+const retainedRuns = 20
+
+/** Returns the median of the windows, because slabs and tables grow in rare, large steps. */
+async function measureRetained (node: CountedNode, steps: Steps): Promise<number> {
+  const growths: number[] = []
+  let before = await node.command('reachableBytes') as number
+  while (growths.length < windows) {
+    await steps.prepare?.()
+    for (let at = 0; at < retainedRuns; at++) {
+      await steps.run(at)
+      await node.command('useUpPool')
+    }
+    await node.command('flush')
+    const after = await node.command('reachableBytes') as number
+    growths.push(after - before)
+    before = after
+  }
+  return Math.max(0, Math.round(growths.sort((a, b) => a - b)[windows >> 1]! / retainedRuns))
 }

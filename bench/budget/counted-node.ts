@@ -7,6 +7,9 @@ export const counters = ['bytes', 'promises', 'syscalls', 'calls'] as const
 
 export type Counts = Record<typeof counters[number], number>
 
+/** `retained` is the number of bytes that stay in memory. */
+export type Costs = Counts & { retained: number }
+
 /** The arguments of Node.js for each node. */
 export const probeArgs = [`--import=${new URL('probe.js', import.meta.url).href}`]
 
@@ -34,7 +37,7 @@ export class CountedNode {
   }
 
   /** Runs a command of `probe.js`, and waits for the work that it causes. */
-  async command (name: 'stopTimers' | 'flush' | 'start' | 'stop'): Promise<unknown> {
+  async command (name: 'stopTimers' | 'flush' | 'start' | 'stop' | 'useUpPool' | 'reachableBytes'): Promise<unknown> {
     this.#probe.write(name)
     const [line] = await once(this.#probe, 'data') as [Buffer]
     await this.idle()

@@ -13,7 +13,7 @@ export interface Setup {
   caller: Caller
 }
 
-interface Steps {
+export interface Steps {
   /** Runs before each window, and does not count. */
   prepare?: () => Promise<unknown>
   /** Runs the operation once. `at` is its position in the window. */

@@ -52,6 +52,17 @@ const commands = {
     if (collections.stop().statistics.length > 0) return null
     return { bytes, promises, calls: takeCalls() }
   },
+  /** Stands for other requests, so that each kept view of a pool keeps a different one. */
+  useUpPool () {
+    for (let count = 0; count < 4; count++) Buffer.allocUnsafe(Buffer.poolSize / 4)
+  },
+  reachableBytes () {
+    // The second collection waits until the first one has freed its buffers.
+    globalThis.gc()
+    globalThis.gc()
+    const { heapUsed, arrayBuffers } = process.memoryUsage()
+    return heapUsed + arrayBuffers
+  },
 }
 
 // A node without timers cannot shut down.

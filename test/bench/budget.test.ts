@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type Test } from 'tap'
 import type { Figures } from '../../bench/budget/count.ts'
-import type { Counts } from '../../bench/budget/counted-node.ts'
+import type { Costs } from '../../bench/budget/counted-node.ts'
 import { deviationsOf } from '../../bench/budget/deviations.ts'
 import { project } from '../support/project.ts'
 import { tempDir } from '../support/temp-dir.ts'
@@ -13,11 +13,12 @@ const recorded = byVersion[process.versions.node.split('.')[0]!]
 const skip = (!existsSync('/proc/self/io') || recorded === undefined) && 'requires Linux, and a version of Node.js with a budget'
 
 /** Statements that spend `amount` units of a counter. A slot of an array has 8 bytes. */
-const costs: Record<keyof Counts, string> = {
+const costs: Record<keyof Costs, string> = {
   bytes: 'garbage = new Array(amount >> 3)',
   promises: 'for (let n = 0; n < amount; n++) Promise.resolve()',
   syscalls: "for (let n = 0; n < amount; n++) writeSync(nothing, 'x')",
   calls: 'for (let n = 0; n < amount; n++) idle()',
+  retained: 'garbage = [garbage, Buffer.allocUnsafe(1)]',
 }
 
 /** A method of the node that each operation calls, and the number of calls. */
@@ -31,7 +32,7 @@ const sites: Record<string, [file: string, type: string, method: string, times: 
 }
 
 /** Returns a build in which the operation costs a tenth more. */
-function plant (t: Test, operation: string, counter: keyof Counts): string {
+function plant (t: Test, operation: string, counter: keyof Costs): string {
   const [file, type, method, times] = sites[operation]!
   const dist = tempDir(t)
   mkdirSync(join(dist, 'app'))
@@ -72,9 +73,14 @@ test('fails if an operation costs a tenth more', { skip }, async (t) => {
   }
 })
 
+test('fails if an operation keeps a view of the pool of buffers', { skip }, async (t) => {
+  const args = ['--import=tsx', 'bench/budget/index.ts', '--dist', plant(t, 'get', 'retained'), 'get']
+  t.match(spawnSync(process.execPath, args, { cwd: project, encoding: 'utf8' }).stdout, 'get: retained rose')
+})
+
 test('accepts small differences, and reports gains and new operations', async (t) => {
-  const counts = { bytes: 1000, promises: 0, syscalls: 2, calls: 100 }
-  t.strictSame(deviationsOf('get', { ...counts, bytes: 1040, calls: 96 }, counts), [])
+  const counts = { bytes: 1000, promises: 0, syscalls: 2, calls: 100, retained: 200 }
+  t.strictSame(deviationsOf('get', { ...counts, bytes: 1040, calls: 96, retained: 500 }, counts), [])
   t.strictSame(deviationsOf('get', { ...counts, bytes: 900, promises: 0.1 }, counts), [
     'get: bytes fell from 1000 to 900', 'get: promises rose from 0 to 0.1',
   ])
