@@ -4,8 +4,6 @@ import { closedConnection } from './error.ts'
 import { closeCodes, FrameError, frameOf, opcodes, payloadsOf } from './frames.ts'
 import { linesOf, silenceMsOf } from './http.ts'
 
-export { upgradeHeaders } from './upgrade.ts'
-
 /** The answer of a node to a report. Most reports get none. */
 export interface Answer {
   reportSeconds: number
