@@ -101,7 +101,7 @@ t.test('closes a stalled stream after the timeout, and keeps the others open', a
   await write(app, 1)
   await waitFor(() => fast.changes.length === changes + 1, 'the others to continue')
   t.equal(quiet.problem, null)
-  t.strictSame(app.feed.ended, { client: 0, stalled: 1, shutdown: 0, problem: 0 })
+  t.strictSame(app.feed.ended, { client: 0, stalled: 1, shutdown: 0, problem: 0, unhealthy: 0 })
 })
 
 t.test('keeps a slow stream open even if one change takes longer than the stall timeout', async (t) => {
@@ -121,7 +121,7 @@ t.test('keeps a slow stream open even if one change takes longer than the stall 
   await post(app, '/changes', { data: 'after it' })
   await waitFor(() => isClosed || slow.text.includes('"after it"}\n'), 'the newest change')
   t.strictSame(slow.revisions, [1, 2])
-  t.strictSame(app.feed.ended, { client: 0, stalled: 0, shutdown: 0, problem: 0 })
+  t.strictSame(app.feed.ended, { client: 0, stalled: 0, shutdown: 0, problem: 0, unhealthy: 0 })
 })
 
 t.test('closes a stalled stream even if it was idle before the stall', async (t) => {

@@ -97,7 +97,7 @@ const long = {
     'sync-repair', 'trials', 'wait',
   ],
   'test/discovery': ['broken-provider', 'settings'],
-  'test/fairness': ['limits'],
+  'test/fairness': ['limits', 'open-files'],
   'test/feeds': [
     'concurrent', 'copies', 'cut', 'deleted-tenant', 'history', 'limits', 'many', 'moves', 'progress', 'restore',
     'shutdown', 'stale-node', 'tenant-limits', 'trimmed-tenant',
@@ -143,7 +143,7 @@ const overflow = {
   'test/delivery/weather': ['percentages', 'weather', 'workloads'],
   'test/discovery': ['joining'],
   'test/expiry': ['faults'],
-  'test/fairness': ['greedy'],
+  'test/fairness': ['greedy', 'retained'],
   'test/feeds': ['slow', 'stale-verdict'],
   'test/fuzz': ['inject', 'sockets'],
   'test/raft': ['cluster-clock'],
