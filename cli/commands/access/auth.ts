@@ -50,10 +50,12 @@ Examples:
 
 async function enable ({ url, json, permissive, yes }: Options): Promise<void> {
   const call = await openCall(url)
+  // A script that stores the token can have a terminal as its input.
+  const isInteractive = stdin.isTTY && stdout.isTTY && stderr.isTTY
   try {
     // This explains an old node, which would only refuse the field.
     if (permissive) await readState(call)
-    else await warnAboutCertificates(call, !yes && stdin.isTTY)
+    else await warnAboutCertificates(call, !yes && isInteractive)
     printIssuedToken(await requestFirstToken(call, { permissive }), json)
   } catch (error) {
     if (!isRejection(error, 'UNAUTHENTICATED')) throw error
