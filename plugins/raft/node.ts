@@ -280,6 +280,11 @@ export class RaftNode implements Consensus {
     return this.#availability.writeRefusal ?? this.#router.refusalOf(draft)
   }
 
+  /** See `SecondClusterGuard.waiting`. */
+  get firstWriteDelay (): Promise<void> | null {
+    return this.#secondCluster.waiting
+  }
+
   /** Which voters are missing, or null while a majority of the voters is reachable. */
   get noMajorityReason (): string | null {
     return this.#availability.noMajorityReason

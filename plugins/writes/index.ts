@@ -97,6 +97,8 @@ async function writes (app: FastifyInstance): Promise<void> {
       if (draft.then.some(({ type }) => type === 'tenant-rename')) await rebindGuards(app)
     }
     if (ack !== 'commit') {
+      // The queue acknowledges a write before Raft sees it.
+      if (app.raft.firstWriteDelay !== null) await app.raft.firstWriteDelay
       await assertUnguarded(app, draft)
       const receipt = ack === 'queue'
         ? await app.queue.add(draft, origin)

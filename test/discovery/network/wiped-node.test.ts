@@ -11,7 +11,8 @@ test('acknowledges no write on a wiped first node, and lets it join with a list'
   const hosts = addresses.map((address, at) => network.host(`h${at}`, { eth0: { lan: 'lan', address: `${address}/24` } }))
   const first = hosts[0]!
   const apis = addresses.map((address) => `${address}:9000`)
-  const write = () => first.run('curl', ['-s', '--noproxy', '*', '--json', '{"name":"shop"}', `http://${apis[0]}/tenants`])
+  const curl = (...args: string[]) => first.run('curl', ['-s', '--noproxy', '*', ...args])
+  const write = (ack = 'commit') => curl('--json', '{"name":"shop"}', `http://${apis[0]}/tenants?ack=${ack}`)
 
   const original = first.node()
   await original.listening
@@ -20,10 +21,12 @@ test('acknowledges no write on a wiped first node, and lets it join with a list'
   await voters(first, apis)
   await original.kill('SIGKILL')
 
-  const wiped = first.node()
-  await wiped.listening
-  t.match(write(), /has created a second cluster/)
-  await wiped.kill('SIGKILL')
+  for (const ack of ['commit', 'queue']) {
+    const wiped = first.node()
+    await wiped.listening
+    t.match(write(ack), /has created a second cluster/, ack)
+    await wiped.kill('SIGKILL')
+  }
 
   first.node({ CHANGEWELL_PEERS: addresses.map((address) => `${address}:9001`).join(',') })
   await voters(first, apis)
