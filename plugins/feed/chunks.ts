@@ -25,7 +25,7 @@ export interface Chunk {
 export interface Reader {
   source: Source
   /** The caller's read permissions; null if they never hide a change. */
-  view: Pick<View, 'revokedProblem' | 'isAccessChange' | 'accessChangeProblem'> | null
+  view: Pick<View, 'revokedProblem' | 'isAccessChange' | 'accessChangeProblem' | 'mustReopen'> | null
   framing: Framing
   tail: Tail
 }

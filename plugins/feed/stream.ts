@@ -106,6 +106,11 @@ export class FeedStream {
     return this.#options.canMove
   }
 
+  /** See `View.mustReopen`. */
+  get mustReopen (): boolean {
+    return !this.#options.isFinite && this.#options.view?.mustReopen?.() === true
+  }
+
   get hasEnded (): boolean {
     return this.#ended
   }

@@ -67,6 +67,7 @@ test('takes three nodes from no authentication to roles without a failed request
   stream.on('data', (chunk) => { feed += chunk }).on('error', () => {})
   const replica = await openReplica({ url: urls, tenant: 't', ...app, consumer: { name: 'web' } })
   t.teardown(() => replica.close())
+  replica.on('status', (status) => { if (status.state === 'stale') failures.push(status) })
 
   const settings: Record<string, string> = { CHANGEWELL_URL: first.url }
   async function step (line: string, code = 0): Promise<string> {
@@ -88,10 +89,10 @@ test('takes three nodes from no authentication to roles without a failed request
   await nextRounds()
   stop.abort()
   await Promise.all(clients)
-  t.strictSame(failures, [])
 
   const written = await run(t, ['put', 't/c', 'last', '1', '--wait', '2m'], settings)
   matches(t, written, { code: 0, stderr: containing('1 of 1') })
+  t.strictSame(failures, [])
   t.equal(replica.collection('c').get('last'), 1)
   await waitFor(() => feed.includes('"key":"last"'), 'the last change in the stream')
   t.match(feed.split('\n').findLast((line) => line.includes('"key":"app"')), '"author":"app"')

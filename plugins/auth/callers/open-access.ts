@@ -108,24 +108,26 @@ export class OpenAccess implements Access {
     if (!this.#isOpen) return this.#caller.view(tenant, known)
     const { identity } = this
     if (tenant === null) assertSameRights(identity, fullRights, known)
+    const isInstance = this.#request.headers?.['changewell-consumer'] !== undefined
     let enforced: View | null = null
     const view: View = {
       isVisible: null,
       isAccessChange: null,
       accessChangeProblem: (revision) => (
         new Problem('RIGHTS_CHANGED', { identity: this.identity, revision })),
+      mustReopen: () => isInstance && this.identity !== identity,
       revokedProblem: () => {
         if (this.#isOff) return null
         if (enforced !== null) return enforced.revokedProblem()
         const missing = this.#missingForRead(tenant)
         if (this.#isOpen) {
           if (missing !== null) this.#note(missing)
-          return this.#reconnectProblem(identity) ?? this.#expiryProblem()
+          return this.#expiryProblem()
         }
         if (missing !== null) return new Problem('RIGHTS_CHANGED', { identity: this.identity })
         enforced = this.#caller.view(tenant)
         view.isAccessChange = enforced.isAccessChange
-        return this.#reconnectProblem(identity) ?? enforced.revokedProblem()
+        return enforced.revokedProblem()
       },
     }
     return view
@@ -139,14 +141,6 @@ export class OpenAccess implements Access {
     if (!this.#caller.can('read', name)) return { role: 'read', tenant: name }
     const lacksAdmin = !this.#caller.isAdmin && routeOptions?.config.role === 'admin'
     return lacksAdmin ? { role: 'admin', tenant: null } : null
-  }
-
-  /** A stream belongs to the reports of an instance only if both have the same identity. */
-  #reconnectProblem (identityAtStart: string | null): Problem | null {
-    const isInstance = this.#request.headers?.['changewell-consumer'] !== undefined
-    if (!isInstance || this.identity === identityAtStart) return null
-    const reason = 'authentication was switched on, so this instance must connect again'
-    return new Problem('NOT_READY', { reason })
   }
 
   #expiryProblem (): Problem | null {

@@ -21,6 +21,11 @@ export interface View {
    * wait, and after each change of rights or tenants.
    */
   revokedProblem: () => Problem | null
+  /**
+   * Returns true if an instance has got its identity after the start of its stream. A stream belongs to the reports of
+   * an instance only if both have the same identity.
+   */
+  mustReopen?: () => boolean
   /** Returns the error for a reader whose visible tenants have changed at this revision. */
   accessChangeProblem: (revision: number) => Problem
 }

@@ -4,6 +4,8 @@ import type { FeedStream } from '../stream.ts'
 
 export interface DrainOptions {
   feed: Feed
+  /** The default is all streams and long polls. */
+  only?: FeedStream[]
   durationMsMax: number
   /** Resolves to false if no other node accepts readers. */
   hasPeers: () => Promise<boolean>
@@ -30,7 +32,7 @@ const creditAtStart = 50
  * Sends the readers of a node away at a steady pace. Readers that can move get the chance, and the others are
  * closed. Returns early if no other node could take them.
  */
-export async function drain ({ feed, durationMsMax, hasPeers, end }: DrainOptions): Promise<void> {
+export async function drain ({ feed, only, durationMsMax, hasPeers, end }: DrainOptions): Promise<void> {
   // Each attempt costs a handshake, and readers that know only this node always fail. So the moves of each owner pay
   // for its repetitions.
   const credits = new Map<string, number>()
@@ -46,7 +48,8 @@ export async function drain ({ feed, durationMsMax, hasPeers, end }: DrainOption
     end(stream)
   }
 
-  const turns = [...feed.listStreams().map((stream) => () => void dismiss(stream)), ...feed.waiters.listDismissals()]
+  const polls = only === undefined ? feed.waiters.listDismissals() : []
+  const turns = [...(only ?? feed.listStreams()).map((stream) => () => void dismiss(stream)), ...polls]
   const start = performance.now()
   const pacedMs = Math.max(durationMsMax / 2, durationMsMax - requestsMin * attemptMs)
   const perMs = Math.max(readersPerSecondMin / 1000, turns.length / pacedMs)

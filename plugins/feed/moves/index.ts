@@ -2,6 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { repeat } from '../../../lib/periodic.ts'
 import { Problem } from '../../../model/problem.ts'
+import type { FeedStream } from '../stream.ts'
 import { drain } from './drain.ts'
 import { isEmptier, Shedder, streamsMin } from './shedder.ts'
 
@@ -30,6 +31,10 @@ const timeoutMs = 1500
 /** The rest of `CHANGEWELL_SHUTDOWN_SECONDS` is for the last requests. */
 const drainPart = 2 / 3
 
+const reopenMsMax = 10_000
+
+const end = (stream: FeedStream): void => stream.shutDown()
+
 /** Moves readers between nodes, when a node stops and when it has too many. See docs/internals/pacing.md. */
 async function moves (app: FastifyInstance): Promise<void> {
   const { config, feed, raft, readiness } = app
@@ -53,6 +58,13 @@ async function moves (app: FastifyInstance): Promise<void> {
   })
   app.addHook('preClose', async () => void stopRounds())
 
+  // A move replaces a stream without an error. The new stream can be on this node again.
+  const stopReopening = repeat(roundMs, async () => {
+    const only = feed.listStreams().filter(({ mustReopen }) => mustReopen)
+    if (only.length > 0) await drain({ feed, only, hasPeers: async () => true, durationMsMax: reopenMsMax, end })
+  })
+  app.addHook('preClose', async () => void stopReopening())
+
   const hasPeers = (): Promise<boolean> => Promise.any(askPeers()).then(() => true, () => false)
   app.decorate('moves', {
     hasPeers,
@@ -73,7 +85,7 @@ async function moves (app: FastifyInstance): Promise<void> {
       await raft.transferLeadership(null)
       const leftBefore = feed.ended.client
       const durationMsMax = config.shutdownSeconds * 1000 * drainPart
-      await drain({ feed, hasPeers, durationMsMax, end: (stream) => stream.shutDown() })
+      await drain({ feed, hasPeers, durationMsMax, end })
       app.log.info({ moved: feed.ended.client - leftBefore, closed: feed.ended.shutdown + feed.streams }, 'readers have left')
     },
   })
