@@ -17,7 +17,7 @@ import type { View } from '../../auth/visibility/feed-view.ts'
 import { confirmInherit, inheritHeader } from '../inherit.ts'
 import { openOutlet } from './open-outlet.ts'
 import { deletedProblem, effectiveQueryOf, filterOf, framingOfRequest, prefersUntilEnd, sinceOf, waitSecondsOf, type FilterQuery } from './query.ts'
-import { assertReaderWelcome, refuseReader } from './refuse-reader.ts'
+import { assertReaderWelcome } from './refuse-reader.ts'
 import { admitToTrials, trackConsumer } from './track-consumer.ts'
 import { EffectiveSource, type EffectiveQuery } from '../../feed/effective-source.ts'
 import { historySource, tenantSource, type Source } from '../../feed/source.ts'
@@ -321,7 +321,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     }
     const { staleReason } = feedHealth
     const hasWaitedInVain = seconds > 0 && found.changes.length === 0
-    if (hasWaitedInVain && staleReason !== null) refuseReader(reply, new Problem('NODE_STALE', { reason: staleReason }))
+    if (hasWaitedInVain && staleReason !== null) throw new Problem('NODE_STALE', { reason: staleReason })
     const changes = distinct ? newestOfEachKey(found.changes) : found.changes
     if (rightsHash !== null) reply.header('changewell-rights', rightsHash)
     reply.header('link', `<${referenceTo(nextUrl(request, found.lastRevision, startedAt), request.url)}>; rel="next"`)

@@ -1,6 +1,4 @@
-import type { Http2ServerRequest } from 'node:http2'
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import type { Problem } from '../../../model/problem.ts'
 import { framingOfRequest, prefersUntilEnd } from './query.ts'
 
 /**
@@ -18,15 +16,7 @@ export function assertReaderWelcome (reply: FastifyReply, since: number | null):
   if (framingOfRequest(request) !== 'ndjson') return
   moves.admit(request.headers['changewell-move']?.toString() ?? 'able')
   const hasNews = since !== null && since < feed.tail.lastRevision
-  if (!hasNews || (since > 0 && isCatchUp(request))) refuseReader(reply, refusal)
-}
-
-/** Also ends the connection. Behind a load balancer, only a new one can reach another node. */
-export function refuseReader (reply: FastifyReply, problem: Problem): never {
-  const { raw } = reply.request
-  if (raw.httpVersionMajor === 1) reply.header('connection', 'close')
-  else (raw as unknown as Http2ServerRequest).stream.session?.close()
-  throw problem
+  if (!hasNews || (since > 0 && isCatchUp(request))) throw refusal
 }
 
 /** A replica calls its copy current at the end of such a stream. */

@@ -5,6 +5,7 @@ import { Counter } from 'prom-client'
 import type { Static } from 'typebox'
 import { Problem } from '../../../model/problem.ts'
 import type { WriteDraft } from '../../../model/types.ts'
+import { endConnection } from '../../http/end-connection.ts'
 import { allowLongUpload } from '../../http/long-uploads.ts'
 import { LargeBody, parseIfSmall } from '../../http/json/large-body.ts'
 import { envelopeLimits } from '../../http/json/limits.ts'
@@ -61,6 +62,8 @@ export class Uploads {
     reply.header('content-type', 'application/x-ndjson; charset=utf-8')
     reply.header('x-accel-buffering', 'no')
     reply.header('changewell-revision', database.revision)
+    // The errors of the lines come after the headers.
+    if (this.#app.feedHealth.staleReason !== null) endConnection(reply)
     reply.hijack()
     reply.raw.writeHead(200, reply.getHeaders() as Record<string, string>)
     // A client that streams its lines may wait for the headers. Other clients get them with the first outcomes.

@@ -49,4 +49,4 @@ async function writeRoutes (instance: FastifyInstance): Promise<void> {
   })
 }
 
-export default fp(writeRoutes, { name: 'api/write-changes', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'metrics', 'problems', 'trace', 'fairness'] })
+export default fp(writeRoutes, { name: 'api/write-changes', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'metrics', 'problems', 'trace', 'fairness', 'feed-health'] })

@@ -2,6 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { repeat } from '../../../lib/periodic.ts'
 import { Problem } from '../../../model/problem.ts'
+import { endConnection } from '../../http/end-connection.ts'
 import { gauge } from '../../metrics/collectors.ts'
 import { drain } from '../moves/drain.ts'
 import type { FeedStream } from '../stream.ts'
@@ -74,6 +75,13 @@ async function feedHealth (app: FastifyInstance): Promise<void> {
     giveUp(streams)
   }
 
+  // Behind a load balancer, each retry on this connection would reach this node again.
+  app.addHook('onError', (_request, reply, error, done) => {
+    const mayBeOwnFault = error instanceof Problem && refusal() !== null
+    if (mayBeOwnFault && app.renderProblem(error).status >= 500) endConnection(reply)
+    done()
+  })
+
   const stops = [repeat(staleCheckMs, checkStaleness), repeat(drainCheckMs, checkDrain)]
   app.addHook('preClose', async () => { for (const stop of stops) void stop() })
   app.decorate('feedHealth', {
@@ -94,5 +102,5 @@ function isOnlyVoter ({ database: { nodes }, raft: { nodeId } }: FastifyInstance
 export default fp(feedHealth, {
   name: 'feed-health',
   fastify: '5.x',
-  dependencies: ['feed', 'moves', 'raft', 'readiness', 'storage', 'metrics'],
+  dependencies: ['feed', 'moves', 'raft', 'readiness', 'storage', 'metrics', 'problems'],
 })
