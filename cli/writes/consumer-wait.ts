@@ -5,7 +5,7 @@ import { ExplainedError } from '../../lib/explained-error.ts'
 import { consumerName, consumerProblem, isLive, type Consumer } from '../../model/consumer.ts'
 import type { Verdict } from '../../model/verdict/types.ts'
 import { Watch } from '../../model/verdict/watch.ts'
-import { callOf, type StreamCall } from '../api/call.ts'
+import { callOf, isRejection, type StreamCall } from '../api/call.ts'
 import { hasLostCredentials } from '../api/lost-credentials.ts'
 import { instanceNoun } from '../terminal/instance-noun.ts'
 import { VerdictSource } from './ask-verdict.ts'
@@ -61,6 +61,8 @@ export class ConsumerWait {
   #verdict: Verdict | null = null
   /** The last poll has ended with an error. */
   #isCutOff = false
+  /** That error came from a stale node, which also keeps the consumers from reporting. */
+  #isNodeStale = false
   #shownProgress: string | null = null
   #hasShownExcuse = false
 
@@ -79,6 +81,10 @@ export class ConsumerWait {
   /** Null if the last poll has failed, because the consumers may have changed since. */
   get verdict (): Verdict | null {
     return this.#isCutOff ? null : this.#verdict
+  }
+
+  get #excuse (): Pick<Verdict, 'isReturning' | 'cause'> | null {
+    return this.#isCutOff && this.#isNodeStale ? { isReturning: true } : this.verdict
   }
 
   /** Returns null if the consumers have applied the write, and still run with it after `--bake`. */
@@ -102,7 +108,7 @@ export class ConsumerWait {
     const watch = this.#watch
     for (let pollMs = firstPollMs; ; pollMs = Math.min(pollMs * 1.5, pollMsMax)) {
       const askedAt = performance.now()
-      watch.countWaiting(askedAt, this.verdict)
+      watch.countWaiting(askedAt, this.#excuse)
       watch.countBaking(askedAt)
       const failure = await this.#poll(askedAt).catch((error: unknown) => this.#failureAfter(error))
       if (failure === null) {
@@ -113,7 +119,7 @@ export class ConsumerWait {
         return null
       }
       if (failure.isFinal) return failure
-      if (watch.isExcused(this.verdict)) this.#showExcuse()
+      if (watch.isExcused(this.#excuse)) this.#showExcuse()
       else if (watch.isOverdue(this.verdict)) return failure
       // A long list keeps the node busy, so it gets as much time for other requests.
       await sleep(Math.max(pollMs, performance.now() - askedAt))
@@ -172,6 +178,7 @@ export class ConsumerWait {
     }
     if (!this.#isCutOff) stderr.write(`Cannot watch the instances, retrying: ${error.message}\n`)
     this.#isCutOff = true
+    this.#isNodeStale = isRejection(error, 'NODE_STALE')
     return {
       reason: `cannot confirm revision ${this.#write.revision}: ${error.message}`,
       keepsWrite: this.#verdict?.keepsWrite === true,

@@ -21,6 +21,8 @@ test('confirms no write while an instance has not returned to a node that was cu
     await report()
     return (await sick.get('/changes')).body.stale !== undefined
   }, 'a stale node', 60)
+  const refused = await sick.call('POST', '/verdicts', { tenants: ['t'], since: 0, until: revision })
+  t.equal(refused.body.code, 'NODE_STALE')
   const { code, stderr } = await put('green')
   t.not(code, 0)
   t.match(stderr, /web in t.*\nThey may still run with the old values/)

@@ -157,5 +157,5 @@ async function consumerRoutes (instance: FastifyInstance): Promise<void> {
 }
 
 export default fp(consumerRoutes, {
-  name: 'api/consumers', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'feed', 'auth', 'consumers', 'fairness', 'fast-path', 'tls', 'metrics'],
+  name: 'api/consumers', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'feed', 'feed-health', 'auth', 'consumers', 'fairness', 'fast-path', 'tls', 'metrics'],
 })

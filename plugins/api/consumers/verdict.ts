@@ -96,7 +96,7 @@ export function verdictRoute (instance: FastifyInstance): void {
     schema: {
       operationId: 'judgeWrite',
       summary: 'Judge a write',
-      description: 'Asks all nodes whether the instances of a write run well with its values. Changes nothing. Requires the role `read` on the tenants.',
+      description: 'Asks all nodes whether the instances of a write run well with its values. Changes nothing. Requires the role `read` on the tenants. A node that cannot follow its cluster returns `NODE_STALE`.',
       tags: ['changes'],
       body,
       response: { 200: verdict, ...problems },
@@ -104,6 +104,9 @@ export function verdictRoute (instance: FastifyInstance): void {
   }, async (request, reply) => {
     const { tenants, since, until, collection, bakeSeconds = 0, watchedSeconds = 0, waitedSeconds = 0 } = request.body
     if (since > until) throw new Problem('INVALID_FIELD', { field: '/since', reason: 'must not be above `until`' })
+    // The instances have left a stale node, which cannot see them on the others.
+    const { staleReason } = app.feedHealth
+    if (staleReason !== null) throw new Problem('NODE_STALE', { reason: staleReason })
     await reachRevision(reply, until, config.leaderWaitSeconds)
     const assertReadable = (): number[] => tenants.map((reference) => {
       const name = database.catalog.tenant(reference)?.name

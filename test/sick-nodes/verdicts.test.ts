@@ -1,0 +1,69 @@
+/* Rollouts and `--wait` continue while the nodes give up the instances that they judge. */
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import t, { type Test } from 'tap'
+import { openReplica, type Replica } from '../../clients/node/src/index.ts'
+import { start, type Installation } from '../app/command.ts'
+import { previousBuild } from '../prepare/releases.ts'
+import { startBalancer } from '../support/cluster/balancer.ts'
+import { Cluster, type ClusterNode } from '../support/cluster/cluster.ts'
+import { waitFor } from '../support/wait-for.ts'
+
+/** Longer than three missed reports. */
+const faultMs = 40_000
+
+const valueOf = (replica: Replica) => replica.collection('env').get('MODE')
+
+const faults: Record<string, (cluster: Cluster, sick: ClusterNode) => unknown> = {
+  'no majority': (cluster) => cluster.nodes.forEach((node) => cluster.isolate(node)),
+  'a cut-off leader': (cluster, sick) => cluster.isolate(sick),
+  'a drained node': (_, sick) => sick.call('PUT', '/health', { up: false }),
+}
+
+const { folder, missing } = previousBuild
+const previous: Installation = { program: [process.execPath, join(folder, 'dist/app/main.js')], cwd: folder }
+const waiting = ['--wait', '30s', '--bake', '20s', '--revert-on-failure']
+const optionsByUse = { wait: waiting, previous: waiting, trial: ['--stages', '50%:20s', '--wait', '30s'] }
+
+async function openService (t: Test, node: ClusterNode, tenant: string, url: string): Promise<Replica[]> {
+  const place = { tenant, collection: 'env' }
+  const changes = [{ type: 'tenant-create', tenant }, { type: 'collection-create', ...place }, { ...place, key: 'MODE', data: 'old' }]
+  await node.write('POST', '/imports', { changes })
+  const replicas = await Promise.all(['a', 'b'].map((instance) => (
+    openReplica({ url, tenant, inherit: true, logProblems: false, consumer: { name: 'web', instance } }))))
+  t.teardown(() => Promise.all(replicas.map((replica) => replica.close())))
+  await waitFor(async () => ((await node.get(`/tenants/${tenant}/consumers`)).body.consumers as []).length > 1, 'reports')
+  return replicas
+}
+
+t.jobs = 3
+
+for (const [name, startFault] of Object.entries(faults)) {
+  void t.test(`completes good changes through ${name}`, { skip: missing }, async (t) => {
+    const cluster = await Cluster.start(t, 3)
+    const [sick, others] = [await cluster.leader(), await cluster.followers()]
+    const targets = [sick]
+    const urlsByPath = { pinned: await startBalancer(t, [sick]), balanced: await startBalancer(t, targets) }
+    const services = await Promise.all(Object.entries(urlsByPath).flatMap(([path, url]) => (
+      Object.entries(optionsByUse).map(async ([use, options]) => {
+        const tenant = `${path}-${use}`
+        return { tenant, use, options, replicas: await openService(t, sick, tenant, url) }
+      }))))
+    targets.push(...others)
+    const settings = { CHANGEWELL_URL: targets.map(({ url }) => url).join() }
+    const commands = services.map(async ({ tenant, use, options, replicas }) => {
+      const args = ['put', `${tenant}/env`, 'MODE', '--text', 'new', ...options]
+      const { code, stderr } = await start(t, args, settings, use === 'previous' ? previous : undefined).ended
+      t.strictSame([code, replicas.map(valueOf)], [0, ['new', 'new']], tenant, { stderr })
+    })
+    await waitFor(() => services.every(({ replicas }) => replicas.map(valueOf).includes('new')), 'the first instances', 60)
+
+    await startFault(cluster, sick)
+    await sleep(faultMs)
+    // With a majority, a command must not depend on the return of its node.
+    if (name !== 'no majority') await Promise.all(commands)
+    cluster.healAll()
+    await sick.call('PUT', '/health', { up: true })
+    await Promise.all(commands)
+  })
+}
