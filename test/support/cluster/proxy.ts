@@ -1,5 +1,8 @@
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net'
-import type { Test } from 'tap'
+import { Wire, type Route } from './wire.ts'
+
+/** The headers in which Changewell and etcd name the calling member. */
+const callerHeader = /(?:changewell-node|x-server-from): *([0-9a-f]+)/i
 
 /**
  * A TCP proxy in front of a node's peer port that can block selected peers. The proxy reads the id of a peer from the
@@ -13,13 +16,15 @@ export class Proxy {
   #target: { host: string, port: number } | null = null
   /** Maximum rate of the data that peers send to the node. */
   bytesPerSecondMax = Infinity
+  /** Delays and losses on the connections that a peer opens, by its id. */
+  readonly routes = new Map<string | null, Route>()
 
   private constructor (server: Server) {
     this.#server = server
     server.on('connection', (socket) => { this.#accept(socket) })
   }
 
-  static async open (t: Test): Promise<Proxy> {
+  static async open (t: { teardown: (end: () => void) => void }): Promise<Proxy> {
     const server = createServer({ pauseOnConnect: true })
     const proxy = new Proxy(server)
     await new Promise<void>((resolve) => { server.listen(0, '127.0.0.1', resolve) })
@@ -54,6 +59,7 @@ export class Proxy {
   }
 
   healAll (): void {
+    this.routes.clear()
     for (const from of [...this.#blocked]) this.heal(from)
   }
 
@@ -77,22 +83,25 @@ export class Proxy {
       resume: () => { incoming.resume(); outgoing.resume() },
     }
     this.#links.add(link)
+    const route = (): Route => this.routes.get(link.from) ?? {}
+    const [toNode, toPeer] = [new Wire(route), new Wire(route)]
     incoming.on('data', (bytes: Buffer) => {
-      link.from ??= /changewell-node: *([0-9a-f]{16})/i.exec(bytes.toString('latin1'))?.[1] ?? null
-      outgoing.write(bytes)
+      link.from ??= callerHeader.exec(bytes.toString('latin1'))?.[1] ?? null
+      toNode.send(bytes.length, () => outgoing.write(bytes))
       if (this.#isBlocked(link.from)) return link.pause()
       if (this.bytesPerSecondMax === Infinity) return
       incoming.pause()
       const resume = (): void => { if (!this.#isBlocked(link.from)) incoming.resume() }
       setTimeout(resume, bytes.length / this.bytesPerSecondMax * 1000)
     })
-    outgoing.on('data', (bytes: Buffer) => { incoming.write(bytes) })
+    outgoing.on('data', (bytes: Buffer) => toPeer.send(bytes.length, () => incoming.write(bytes)))
     const close = (): void => {
       this.#links.delete(link)
       incoming.destroy()
       outgoing.destroy()
     }
-    for (const socket of [incoming, outgoing]) socket.on('close', close).on('error', close)
+    incoming.on('close', () => toNode.send(0, close)).on('error', () => {})
+    outgoing.on('close', () => toPeer.send(0, close)).on('error', () => {})
     if (this.#isBlocked(null)) link.pause()
     else incoming.resume()
   }
