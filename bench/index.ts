@@ -28,6 +28,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   apply: async () => (await import('./suites/apply.ts')).apply,
   controller: async () => (await import('./suites/controller.ts')).controller,
   stalls: async () => (await import('./suites/stalls.ts')).stalls,
+  faults: async () => (await import('./suites/faults.ts')).faults,
   proportion: async () => (await import('./suites/proportion.ts')).proportion,
   'new-replica': async () => (await import('./suites/new-replica.ts')).newReplica,
   disk: async () => (await import('./suites/disk.ts')).disk,
