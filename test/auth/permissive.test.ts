@@ -59,6 +59,16 @@ test('lists the roles for a body and for invalid credentials, with a limit for e
   t.strictSame([list[0], list.length, (await node.get('/auth', admin)).body.truncated], ['token:shop write pay', 21, true])
 })
 
+test('names permissive mode in status until the roles are enforced', async (t) => {
+  const node = await startNode(t)
+  const { secret } = (await node.post('/auth/enable', { permissive: true })).body
+  const status = (...options: string[]) => run(t, ['status', '--url', node.url, ...options])
+  matches(t, await status(), { code: 0, stderr: containing('is in permissive mode') })
+  t.equal(JSON.parse((await status('--json')).stdout).permissive, true)
+  await node.post('/auth/enforce', {}, withSecret(secret))
+  matches(t, await status('--token', secret), { code: 0, stderr: '' })
+})
+
 test('keeps permissive mode in a backup, and says so at the restore', async (t) => {
   const { node, admin } = await startPermissive(t)
   const [file, dataDir] = [join(tempDir(t), 'file.backup'), tempDir(t)]

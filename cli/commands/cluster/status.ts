@@ -1,6 +1,6 @@
 import { stderr, stdout } from 'node:process'
 import type { Command } from 'commander'
-import type { Cluster, ClusterHealth, Health } from '../../../presentation/responses.ts'
+import type { Caller, Cluster, ClusterHealth, Health } from '../../../presentation/responses.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { styled } from '../../terminal/guard.ts'
 import { instanceNoun } from '../../terminal/instance-noun.ts'
@@ -18,6 +18,11 @@ import { faultToleranceOf } from '../../../model/fault-tolerance.ts'
 import { describeUpgrade, findUpgrade } from '../../../presentation/cluster-upgrade.ts'
 import type { ConsumerList } from '../../../model/consumer.ts'
 import { findConsumerFaults } from '../../../presentation/consumer-faults.ts'
+
+const permissiveWarning: Fault = {
+  problem: 'The cluster is in permissive mode, so every caller has all permissions.',
+  solution: 'Grant the roles that changewell auth check lists, and then run: changewell auth enforce',
+}
 
 export default function status (command: Command): void {
   addNodeOptions(command)
@@ -45,15 +50,18 @@ async function run ({ url, json }: NodeOptions): Promise<void> {
   const faultTolerance = toleranceOf(cluster, nodes)
   const { clusterVersion, upgrade } = findUpgrade(cluster, nodes)
   // A removed node hears from no consumer.
-  const list = nodes.some(({ state }) => state === notMember) ? null : await consumersOf(call)
+  const isMember = nodes.every(({ state }) => state !== notMember)
+  const list = isMember ? await readOptional<ConsumerList>(call, '/consumers') : null
+  const permissive = await isPermissive(call)
   const noun = json ? 'consumer' : instanceNoun(stderr)
   const consumers = list && { counts: list.counts, faults: findConsumerFaults(list, noun) }
   const { leader } = cluster
-  if (json) printJson({ leader, nodes, faults, risks, faultTolerance, clusterVersion, upgrade, consumers })
+  if (json) printJson({ leader, nodes, faults, risks, permissive, faultTolerance, clusterVersion, upgrade, consumers })
   else {
     print(leader, nodes, faults)
     // Scripts use the rows and the exit code to decide whether the cluster works.
     const warnings = [...risks, ...consumers?.faults ?? []]
+    if (permissive) warnings.push(permissiveWarning)
     for (const { problem, solution } of warnings) stderr.write(`\n${escapeLine(problem)}\n${solution}\n`)
     if (stdout.isTTY && faults.length === 0 && warnings.length === 0) {
       stdout.write(`\n${styled('green', describeNoProblems(nodes, consumers !== null))}\n`)
@@ -110,10 +118,16 @@ function printTolerance (faultTolerance: number, faults: readonly Fault[]): void
   else if (faults.length > 0) stderr.write(text)
 }
 
-/** Returns null if the caller can read no tenant, or if the node is too old or not ready. */
-async function consumersOf (call: Call): Promise<ConsumerList | null> {
+/** Returns null if the node does not tell. */
+async function isPermissive (call: Call): Promise<boolean | null> {
+  const caller = await readOptional<Caller>(call, '/whoami')
+  return caller && caller.permissive === true
+}
+
+/** Returns null if the caller lacks the role, or if the node is too old or not ready. */
+async function readOptional<Body> (call: Call, path: string): Promise<Body | null> {
   try {
-    return (await call<ConsumerList>('GET', '/consumers')).body
+    return (await call<Body>('GET', path)).body
   } catch (error) {
     if (error instanceof RejectedError) return null
     throw error
