@@ -38,7 +38,7 @@ Examples:
     .addOption(integerOption('--wait <seconds>', 0, 9999, 'Time to wait for the change to complete').default(60))
 
   addNodeCommand(command, 'list', 'List all members').action(list)
-  change('add', 'Add a node. The node must be running with CHANGEWELL_JOIN set.')
+  change('add', 'Add a node. The node must be running with CHANGEWELL_PEERS or CHANGEWELL_JOIN set.')
     .addArgument(new Argument('<id>', 'Node id (16 hex digits)').argParser(nodeId))
     .requiredOption('--peer <host:port>', 'Peer address of the node')
     .requiredOption('--api <host:port>', 'Client address of the node')

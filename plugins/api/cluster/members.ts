@@ -71,7 +71,7 @@ export function memberRoutes (instance: FastifyInstance): void {
     schema: {
       operationId: 'addMember',
       summary: 'Add a member',
-      description: 'Adds a node to the cluster. Nodes that start with `CHANGEWELL_JOIN` add themselves, so this request is rarely needed. Returns 202 if the node has not reached its role after `wait` seconds. The example contains placeholders, which the node rejects with 400: replace them with the values of the new node.',
+      description: 'Adds a node to the cluster. Nodes that start with `CHANGEWELL_PEERS` or `CHANGEWELL_JOIN` add themselves, so this request is rarely needed. Returns 202 if the node has not reached its role after `wait` seconds. The example contains placeholders, which the node rejects with 400: replace them with the values of the new node.',
       tags,
       querystring: waitQuery,
       body: addBody,
