@@ -101,7 +101,19 @@ export function App () {
 }
 
 function WithProtections ({ children }: { children: ComponentChildren }) {
-  return <ProtectionsContext.Provider value={useFollowedProtections()}>{children}</ProtectionsContext.Provider>
+  const protections = useFollowedProtections()
+  // All pages repeat this request, so it also shows when the node loses its cluster.
+  const lacksLeader = protections.error instanceof ApiError && protections.error.code === 'NO_LEADER'
+  return (
+    <ProtectionsContext.Provider value={protections}>
+      {lacksLeader && (
+        <Notice kind='warning'>
+          This node cannot reach a leader, so this page may be out of date. Try the console of another node.
+        </Notice>
+      )}
+      {children}
+    </ProtectionsContext.Provider>
+  )
 }
 
 const signInLink = link(['sign-in'])

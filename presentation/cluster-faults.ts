@@ -46,6 +46,7 @@ export function findFaults (leader: string | null, nodes: readonly Node[]): Faul
     faults.push({
       problem: 'The cluster has no leader, so writes fail.',
       solution: 'Start the stopped nodes: changewell serve. On Kubernetes, check the pods, and undo a decrease of replicas. ' +
+        'If the nodes run, ask another one, because this one may be cut off. ' +
         'If most nodes are lost for good, run: changewell recover --help',
     })
   }
