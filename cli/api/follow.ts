@@ -1,6 +1,6 @@
 import { stderr } from 'node:process'
 import { addAbortSignal } from 'node:stream'
-import { Backoff } from '../../clients/node/src/backoff.ts'
+import { Backoff, type PauseOptions } from '../../clients/node/src/backoff.ts'
 import { ChangewellError, isRejection } from '../../clients/node/src/error.ts'
 import { parseLine } from '../../clients/node/src/feed.ts'
 import { linesOf } from '../../clients/node/src/http.ts'
@@ -46,6 +46,9 @@ interface UnexaminedGap {
 /** Maximum time until a node starts to respond. Then the heartbeats show that the connection works. */
 const responseTimeoutMs = 20_000
 
+/** The longest pause between two attempts while all nodes are stale. */
+const stalePauseMsMax = 30_000
+
 /** Minimum time between two counts of the child tenants. */
 const countMs = 10_000
 
@@ -77,6 +80,7 @@ export async function * follow (
   let countedAt = -Infinity
   let gap = null as UnexaminedGap | null
   let examinedUntil = 0
+  let staleSince = null as number | null
   for (;;) {
     try {
       if (foundId !== clusterId) {
@@ -114,7 +118,7 @@ export async function * follow (
           const line = lines.subarray(start, end)
           const { revision, type, progress } = parseLine(line).head
           since = progress?.lastRevision ?? revision
-          ;[isStarted, isForeign, reported] = [true, false, '']
+          ;[isStarted, isForeign, reported, staleSince] = [true, false, '', null]
           backoff.succeeded()
           if (type === 'tenant-create' || type === 'tenant-delete') children = undefined
           const needsCount = scope.descendants && children === undefined && progress?.atEnd === true
@@ -166,9 +170,15 @@ export async function * follow (
       const reason = error.message.replace(/\. .*$/s, '.')
       if (reason !== reported) warn(`${reason} Reconnecting.`)
       reported = reason
+      if (error instanceof RejectedError && error.code === 'NODE_STALE') staleSince ??= performance.now()
     }
-    await keepAlive(backoff.pause(0))
+    await keepAlive(backoff.pause(0, staleSince === null ? {} : stalePause(staleSince)))
   }
+}
+
+/** Each attempt connects to all nodes, so the pauses grow faster than those of a replica. */
+function stalePause (staleSince: number): PauseOptions {
+  return { randomMsMax: stalePauseMsMax, limitMs: 1000 + performance.now() - staleSince }
 }
 
 async function scopeOf (urls: string, name: string, inherits: boolean | undefined): Promise<Scope> {
