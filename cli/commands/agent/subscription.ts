@@ -258,6 +258,8 @@ async function openReplica (options: ReplicaOptions, rings: RingChoice | undefin
 }
 
 function explain ({ code, message }: NonNullable<Status['problem']>, tenant: string): string {
+  // The later sentences advise readers that do not move by themselves.
+  if (code === 'NODE_STALE' || code === 'DRAINING') return `${message.replace(/\. .*$/s, '.')} Reconnecting.`
   return explainRejection({ code, detail: message, tenant }, 'GET', tokenFileInUse())!
 }
 
