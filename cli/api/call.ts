@@ -150,13 +150,8 @@ export async function openStreamCall (urls: string, options: CallOptions = {}): 
     const order = [...endpoints.slice(start), ...endpoints.slice(0, start)]
     const { onMixedUrls = method === 'GET' || isAnonymous ? warnOfMixedUrls : refuseMixedUrls } = options
     let failure: unknown
-    for (const endpoint of order) {
-      // A frozen node accepts a write, which then cannot go to another node. The last node reports its own error.
-      const isUsable = endpoint === checked || endpoint === order.at(-1) ||
-        await liveness(endpoint, nodeTimeoutMs).then((status) => status < 300, () => false)
-      if (!isUsable) continue
-      // The earlier URLs have just failed, so they are not asked again.
-      const remaining = order.slice(order.indexOf(endpoint)).map(({ url }) => url)
+    for await (const { endpoint, others } of readyFirst(order, checked)) {
+      const remaining = [endpoint, ...others].map(({ url }) => url)
       if (!comparisons.has(urls)) comparisons.set(urls, compareClusters(remaining))
       const mixed = await comparisons.get(urls)!
       if (mixed !== null) onMixedUrls(mixed)
@@ -179,6 +174,40 @@ export async function openStreamCall (urls: string, options: CallOptions = {}): 
     }
     throw failure
   }
+}
+
+/**
+ * Yields the nodes to try, each with the others that have not failed. Unready nodes come last, because they let
+ * a request wait for a leader, or answer with an old state.
+ *
+ * @param checked the node that has served the previous request
+ */
+async function * readyFirst (
+  order: readonly Endpoint[], checked: Endpoint | undefined
+): AsyncGenerator<{ endpoint: Endpoint, others: Endpoint[] }> {
+  const unready: Endpoint[] = []
+  for (const [at, endpoint] of order.entries()) {
+    const others = [...order.slice(at + 1), ...unready]
+    // A frozen node accepts a write, which then cannot go to another node. The last node reports its own error.
+    const needsProbe = endpoint !== checked && others.length > 0
+    const state = needsProbe ? await readinessOf(endpoint) : 'ready'
+    if (state === 'ready') yield { endpoint, others }
+    if (state === 'unready') unready.push(endpoint)
+  }
+  for (const [at, endpoint] of unready.entries()) yield { endpoint, others: unready.slice(at + 1) }
+}
+
+async function readinessOf (endpoint: Endpoint): Promise<'ready' | 'unready' | 'down'> {
+  const response = await probe(endpoint, '/readyz', nodeTimeoutMs).catch(() => null)
+  if (response?.statusCode === 200) return 'ready'
+  // A proxy also returns 503 for a node that has stopped.
+  const isFromNode = response?.headers['content-type']?.startsWith('application/problem+json')
+  return isFromNode && response?.statusCode === 503 ? 'unready' : 'down'
+}
+
+/** Returns the URL of the list that has served the last request. */
+export function respondingUrl (urls: string): string {
+  return urls.includes(',') ? preferredUrl : urls
 }
 
 export function refuseMixedUrls ({ problem, solution }: Fault): never {
@@ -249,7 +278,8 @@ async function send (
   async function isAlive (): Promise<boolean> {
     // A node that shuts down or has too many connections refuses new ones, but completes its requests.
     const refusals = ['ECONNREFUSED', 'ECONNRESET']
-    isFrozen = await liveness(endpoint, frozenMs).then(() => false, ({ cause }) => !refusals.includes(cause?.code))
+    isFrozen = await probe(endpoint, '/livez', frozenMs)
+      .then(() => false, ({ cause }) => !refusals.includes(cause?.code))
     return !isFrozen
   }
   let response: IncomingMessage
@@ -315,9 +345,9 @@ function contentOf (text: string, { headers = {} }: RequestOptions): RequestOpti
   return { headers: { ...headers, 'content-length': bytes.length }, body: Readable.from([bytes]) }
 }
 
-/** Returns the status of `GET /livez`. Rejects if the node does not respond. */
-async function liveness (endpoint: Endpoint, timeoutMs: number): Promise<number> {
-  return (await exchange(endpoint, '/livez', {}, timeoutMs)).resume().statusCode!
+/** Calls a health route, and drops the body. Rejects if the node does not respond. */
+async function probe (endpoint: Endpoint, path: '/livez' | '/readyz', timeoutMs: number): Promise<IncomingMessage> {
+  return (await exchange(endpoint, path, {}, timeoutMs)).resume()
 }
 
 /** Sends a request with the client library. Unlike the library, keeps the process running until the response ends. */

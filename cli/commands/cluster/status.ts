@@ -8,7 +8,7 @@ import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { bytesText } from '../../../lib/amounts.ts'
 import { ageText } from '../../terminal/time.ts'
-import { nullIfRefused, openCall, RejectedError, type Call } from '../../api/call.ts'
+import { nullIfRefused, openCall, RejectedError, respondingUrl, type Call } from '../../api/call.ts'
 import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
 import { healthAt } from './health-at.ts'
 import { findFaults, notMember, type Fault, type Node } from '../../../presentation/cluster-faults.ts'
@@ -91,7 +91,8 @@ async function nodesOf (call: Call, url: string, cluster: Cluster): Promise<Node
     return { ...node, health: await healthAt(node.url, { id, clusterId }) ?? health }
   }))
   if (members.some(({ id }) => id === ownId)) return nodes
-  return [...nodes, { id: ownId, role: '', state: notMember, apiAddress: '', url, health: await healthOf(call) }]
+  const health = await healthOf(call)
+  return [...nodes, { id: ownId, role: '', state: notMember, apiAddress: '', url: respondingUrl(url), health }]
 }
 
 /**

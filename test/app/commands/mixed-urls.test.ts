@@ -20,6 +20,10 @@ test('refuses writes and locks, and warns of reads, with URLs of two clusters', 
   matches(t, await run(t, ['collections', 'acme'], settings), { code: 0, stdout: 'web\n', stderr: mixed })
   matches(t, await run(t, ['run', 'acme/web', '--no-cache', '--', 'sleep', '1'], settings), { code: 0, stderr: mixed })
   matches(t, await run(t, ['status'], settings), { code: 1, stdout: mixed })
+  for (const node of nodes) {
+    await node.put('/health', { up: false })
+    matches(t, await run(t, ['tenants', 'create', 'shop'], settings), { code: 1, stderr: mixed }, 'also with unready nodes')
+  }
 })
 
 test('accepts a silent URL, a node without a cluster, and two URLs of one cluster', async (t) => {
@@ -31,4 +35,6 @@ test('accepts a silent URL, a node without a cluster, and two URLs of one cluste
   const urls = [node.url, `http://${address}`, joining.url, `${node.url}/`].join(',')
   const { code, stderr } = await run(t, ['tenants', 'create', 'shop', '--url', urls])
   t.strictSame({ code, stderr }, { code: 0, stderr: '' })
+  const status = await run(t, ['status', '--json', '--url', `${joining.url},${joining.url}/`])
+  matches(t, JSON.parse(status.stdout).nodes, [{ state: 'not a member', url: joining.url }])
 })

@@ -77,6 +77,8 @@ t.test('uses the next node if the first one is cut off from the leader', async (
   matches(t, backup, { code: 0, stdout: /^Saved 3 changes/, stderr: '' })
   matches(t, alone, { code: 1, stderr: /No leader is available/ })
   t.strictSame(await run(t, ['put', 't/c', 'k', '2'], settings), { code: 0, stdout: 'revision 4\n', stderr: '' })
+  const status = await run(t, ['status', '--json'], settings)
+  t.strictSame([status.code, JSON.parse(status.stdout).leader], [1, (await cluster.leader()).id], 'status asks the majority')
 })
 
 t.test('does not repeat a write that the first node may have applied', async (t) => {
@@ -88,7 +90,7 @@ t.test('does not repeat a write that the first node may have applied', async (t)
     [(_, response) => response.writeHead(504, { 'content-type': 'application/problem+json' }).end(JSON.stringify(timeout)), /Not confirmed/],
   ]
   for (const [listener, stderr] of failures) {
-    const server = createServer((request, response) => request.url === '/livez' ? response.end() : listener(request, response))
+    const server = createServer((request, response) => request.url === '/readyz' ? response.end() : listener(request, response))
     const settings = { CHANGEWELL_URL: `${await listen(t, server)},${other.url}` }
     matches(t, await run(t, ['tenants', 'create', 'other'], settings), { code: 1, stderr })
     t.strictSame(await run(t, ['collections', 'acme'], settings), { code: 0, stdout: 'settings\n', stderr: '' }, 'repeats a read')
