@@ -17,3 +17,8 @@ for (const path of readdirSync('dist', { recursive: true })) {
 // Only the CommonJS declarations have comments, which keeps the package small.
 copyFileSync('dist/cjs/fastify.d.ts', 'dist/fastify.d.ts')
 writeFileSync('dist/index.d.ts', "export * from './cjs/index.js'\n")
+// The compiler indents with four spaces. Tabs make the package smaller, and no string spans several lines.
+for (const path of readdirSync('dist', { recursive: true }).filter((path) => path.endsWith('.js'))) {
+  const text = readFileSync(`dist/${path}`, 'utf8')
+  writeFileSync(`dist/${path}`, text.replace(/^(?: {4})+/gm, (indent) => '\t'.repeat(indent.length / 4)))
+}
