@@ -5,7 +5,7 @@ import type { End } from '../../model/verdict/types.ts'
 import type { Progress } from './recorder.ts'
 import { missedReportsMax, type Report } from './reports.ts'
 import type { Rosters, Sightings } from './rosters.ts'
-import { isReporting, refusedReturnMs, wasRefused, type Roster, type Sighting } from './sighting.ts'
+import { isReporting, refusedReturnMs, wasRefused, withoutAnonymousPast, type Roster, type Sighting } from './sighting.ts'
 
 /** One process, from the sightings of all nodes. */
 export interface Presence extends Pick<Sighting, 'key' | 'startedAt' | 'reportedAt' | 'revoked' | 'recovery' | 'trail'> {
@@ -91,7 +91,7 @@ export class Attendance {
       const presence = this.#presenceOf(key, sightings) ?? (withOpening ? this.#openingOf(key, sightings) : null)
       if (presence !== null) found.push(withTrial(presence, sightings, this.#responding))
     }
-    const presences = withoutEarlierTokens(found)
+    const presences = withoutAnonymousPast(withoutEarlierTokens(found), ({ report }) => report)
     for (const each of presences.filter(hasLostController)) each.end = this.#controllerAbsence(each.end!)
     return presences
   }

@@ -70,6 +70,15 @@ export function processKey (tenant: number, identity: string | null, consumerId:
   return `${tenant} ${consumerId} ${identity ?? ''}`
 }
 
+/** Drops the anonymous past of each process that has got an identity, as when authentication is switched on. */
+export function withoutAnonymousPast<Item> (items: Item[], reportOf: (item: Item) => Report): Item[] {
+  const identified = items.map(reportOf).filter(({ identity }) => identity !== undefined)
+  if (identified.length === 0 || identified.length === items.length) return items
+  const anonymousKeyOf = ({ streamKey, identity }: Report): string | undefined => streamKey?.slice(0, -identity!.length)
+  const pastKeys = new Set(identified.map(anonymousKeyOf))
+  return items.filter((item) => !pastKeys.has(reportOf(item).streamKey ?? ''))
+}
+
 /** Names a process and its forks in the record of a rollout. Other readers cannot derive the id from it. */
 export function pickOf (tenant: number, announcedId: string): string {
   return hash('sha256', `${tenant} ${announcedId}`, 'base64url').slice(0, 11)

@@ -8,7 +8,7 @@ import { lagMax } from './backlog.ts'
 import { ReadBudget } from './read-budget.ts'
 import type { ReadingContext } from './reading.ts'
 import { isSilent, keyOf, silenceMsOf, withoutRefusal, type AgedReport, type Report } from './reports.ts'
-import { programOf } from './sighting.ts'
+import { programOf, withoutAnonymousPast } from './sighting.ts'
 import { TenantSurvey, type Progress, type SurveyRange } from './tenant-survey.ts'
 
 /** Consumers that are further behind have their own budget, so that they cannot use up that of the others. */
@@ -58,7 +58,8 @@ function listed (reports: AgedReport[], { since, until }: SurveyRange): AgedRepo
   const newest = new Map(reports.sort((a, b) => b.ageMs - a.ageMs).map((report) => [keyOf(report), report]))
   const selectsWrite = since !== undefined || until !== undefined
   const isHiddenSpare = (report: Report): boolean => report.spare === true && (selectsWrite || isIdle(report))
-  const present = [...newest.values()].filter((report) => !hasLeft(report) && !isHiddenSpare(report))
+  const present = withoutAnonymousPast([...newest.values()], (report) => report)
+    .filter((report) => !hasLeft(report) && !isHiddenSpare(report))
   if (!present.some((report) => hasFailedBefore(report, since ?? until))) return present
   // The `--wait` of older releases would wait for an instance that has failed before the write, and has been replaced.
   const running = new Set(present.filter((report) => !report.stopped && !isSilent(report)).map(programOf))

@@ -92,6 +92,8 @@ test('takes three nodes from no authentication to roles without a failed request
 
   const written = await run(t, ['put', 't/c', 'last', '1', '--wait', '2m'], settings)
   matches(t, written, { code: 0, stderr: containing('1 of 1') })
+  const { consumers } = JSON.parse((await run(t, ['consumers', 't', '--json'], settings)).stdout)
+  matches(t, consumers, [{ state: 'current' }], 'the anonymous reports of the replica are no second instance')
   t.strictSame(failures, [])
   t.equal(replica.collection('c').get('last'), 1)
   await waitFor(() => feed.includes('"key":"last"'), 'the last change in the stream')
