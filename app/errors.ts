@@ -853,7 +853,7 @@ export const errors: ErrorTable = {
   DRAINING: {
     status: 503,
     title: 'Node draining',
-    detail: ({ reason }) => `This node is not accepting requests: ${sentence(reason)} Use another node.`,
+    detail: ({ reason }) => `This node is out of service: ${sentence(reason)} Use another node.`,
     headers: ({ retryAfterSeconds = 5 }) => retryAfter(retryAfterSeconds),
     example: { reason: 'the node is shutting down' },
   },
