@@ -565,7 +565,11 @@ async function failLog (t: Test): Promise<Refusal> {
 async function failStorage (t: Test): Promise<Refusal> {
   const { node, send } = await limitedNode(t)
   limitFiles(node, 1_000_000)
-  for (let tries = 0; (await send(300_000)).status === 201 && tries < 10; tries++);
+  // RocksDB writes in the background. A request that is open when it fails has an unknown outcome.
+  await waitFor(async () => {
+    await send(300_000)
+    return (await (await fetch(`${node.url}/readyz`)).text()).includes('storage failed')
+  }, 'the failure of RocksDB')
   const failed = await send(300_000)
   t.equal((await fetch(`${node.url}/readyz`)).status, 503, 'the node is not ready')
   t.equal((await fetch(`${node.url}/changes?limit=1`)).status, 200, 'reads from memory still work')
