@@ -53,13 +53,17 @@ t.test('without a majority, a cluster rejects writes but serves local reads, and
   await waitFor(() => stream.changes.at(-1)?.revision === last, 'the stream to catch up with the node')
   matches(t, await left.get('/readyz'), { status: 503, body: { code: 'NOT_READY', detail: /raft: no leader/ } })
   matches(t, await left.get('/livez'), { status: 200 })
+  await stream.ended
+  matches(t, stream.problem, { code: 'NODE_STALE' })
 
   for (const node of others) await node.start()
   await cluster.leader()
   const after = await left.set('k', 'after')
   matches(t, after, { status: 200 })
-  await waitFor(() => stream.changes.some(({ revision }) => revision === after.body.revision), 'the stream to continue')
-  t.strictSame(stream.changes.map(({ revision }) => revision), stream.changes.map((_, at) => at + 1), 'the stream has no gaps')
+  const resumed = await StreamReader.open(t, `${left.url}/changes`, { framing: 'ndjson', since: last })
+  await waitFor(() => resumed.revisions.includes(after.body.revision as number), 'the stream to continue')
+  const revisions = [...stream.revisions, ...resumed.revisions]
+  t.strictSame(revisions, revisions.map((_, at) => at + 1), 'the streams have no gaps')
   await clients.waitForWrites(10)
   await clients.stopAndCheck(t)
 })
