@@ -64,7 +64,7 @@ const plans: Record<string, string[]> = {
 /** Their plans and questions have only names. */
 const withoutValues = [
   'tokens revoke', 'recover', 'rm', 'proposals erase', 'tenants delete', 'collections share', 'collections unshare',
-  'collections delete', 'schema set', 'reseal',
+  'collections delete', 'schema set', 'reseal', 'auth enable', 'auth enforce',
 ]
 
 t.test('knows each command that has a dry run or a confirmation', async (t) => {
