@@ -149,7 +149,7 @@ test('sends stored credentials only to the URLs for which they were stored', asy
   t.equal((await run(t, ['whoami'], { ...settings, CHANGEWELL_URL: other.url })).code, 0)
   t.strictSame(other.received, [undefined, undefined, undefined, undefined])
   t.equal((await run(t, ['whoami', '--url', `${own.url}/`], settings)).code, 0)
-  const sent = [basic, basic, bearer, bearer, bearer, bearer, bearer]
+  const sent = [basic, basic, bearer, bearer, bearer, bearer, bearer, bearer]
   t.strictSame(own.received, sent.map((header) => header('ann').authorization))
   // The address of a member does not get the credentials in the environment either.
   t.equal((await run(t, ['status'], { ...settings, CHANGEWELL_TOKEN: tokenOf('bob') })).code, 0)
