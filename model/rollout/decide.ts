@@ -52,6 +52,9 @@ export const idleLookMs = 2000
 /** The interval while a stage or a wave bakes. A rejection does not wait: see `RolloutAlarms`. */
 const bakingLookMs = 5000
 
+/** The first interval after the restart of a canary. The later ones double. */
+const restartLookMs = 500
+
 /** The interval while processes are starting. Their probes run as often. */
 const startingLookMs = 1000
 
@@ -239,7 +242,10 @@ function isOver ({ watch: { endedAt }, health }: Bake): boolean {
 }
 
 function nextLookMsOf ({ watch }: Bake): number {
-  return watch.endedAt === null ? Math.min(bakingLookMs, watch.leftMs) : lastLookMs
+  if (watch.endedAt !== null) return lastLookMs
+  // Only the time between two healthy looks counts, so two must fit between frequent restarts.
+  const afterRestartMs = Math.max(restartLookMs, watch.steadyMs)
+  return Math.min(bakingLookMs, watch.leftMs, afterRestartMs)
 }
 
 function unstoredTimesOf ({ record, tracker }: Look): { bakedMs: number, waitedMs: number } {

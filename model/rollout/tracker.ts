@@ -109,8 +109,10 @@ export class Tracker implements Memory {
         this.lateSince = null
         return this.interrupt()
       case 'blocked':
-      case 'confirming':
         this.#interruptBaking()
+        return this.#countWaiting(facts)
+      case 'confirming':
+        this.#suspendBaking()
         return this.#countWaiting(facts)
       case 'resuming':
       case 'confirmed':
@@ -129,6 +131,13 @@ export class Tracker implements Memory {
   interrupt (): void {
     this.#interruptBaking()
     this.stage.watch.interruptWaiting()
+  }
+
+  /** Each restart of a canary has this effect, and restarts can be more frequent than reports. */
+  #suspendBaking (): void {
+    this.#bakedInRowMs = 0
+    this.stage.watch.suspendBaking()
+    this.wave?.watch.suspendBaking()
   }
 
   #interruptBaking (): void {

@@ -105,6 +105,8 @@ export class Watch {
   #bakedMs = 0
   /** The last look that counted as baking. Null after an interruption. */
   #bakingAt: number | null = null
+  /** The baked time at the last suspension. */
+  #suspendedAtMs = -Infinity
   #endedAt: number | null = null
 
   constructor (use: WatchUse, { bakeMs, confirmMs = 0 }: WatchPlan) {
@@ -127,6 +129,11 @@ export class Watch {
   /** The rest of the baking time. */
   get leftMs (): number {
     return Math.max(0, this.#plan.bakeMs - this.#bakedMs)
+  }
+
+  /** The baked time since the last suspension, or Infinity without one. */
+  get steadyMs (): number {
+    return this.#bakedMs - this.#suspendedAtMs
   }
 
   /** The first look that found the baking time complete, since the last interruption. */
@@ -171,7 +178,13 @@ export class Watch {
     if (this.leftMs === 0) this.#endedAt ??= now
   }
 
-  /** The time since the last look does not count as baking. */
+  /** The time since the last look does not count as baking. The last reports stay valid. */
+  suspendBaking (): void {
+    if (this.#bakingAt !== null) this.#suspendedAtMs = this.#bakedMs
+    this.#bakingAt = null
+  }
+
+  /** The time since the last look does not count as baking, and all must report once more. */
   interruptBaking (): void {
     this.#bakingAt = null
     this.#endedAt = null

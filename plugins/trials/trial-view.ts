@@ -16,6 +16,9 @@ export interface TrialFacts extends Members, Reached {
   pathOf?: (tenant: number) => readonly number[]
 }
 
+/** By program and owner. */
+export type Habits = Map<string, Crew['habit']>
+
 /** A younger process can be about to replace another one, so a retry does not count it. */
 const overlapMs = 10_000
 
@@ -73,6 +76,20 @@ export class TrialView {
     if (moved.length === this.#trial.moved.length) return null
     this.#trial = { ...this.trialWith(this.crews), moved }
     return this.#trial
+  }
+
+  /**
+   * Gives each tried crew the usual life of an earlier view, if the rosters have forgotten its ends
+   * without the trial. Returns the habits for the next view.
+   */
+  keepHabits (earlier: Habits): Habits {
+    const habits: Habits = new Map()
+    for (const crew of this.crews.filter(hasPlaces)) {
+      const key = JSON.stringify([crew.program, crew.sample.owner])
+      if (crew.habit.lifeMs === undefined) crew.habit = earlier.get(key) ?? crew.habit
+      habits.set(key, crew.habit)
+    }
+    return habits
   }
 
   /** Returns true if one of the stages of a rollout is for the readers of a tenant. */

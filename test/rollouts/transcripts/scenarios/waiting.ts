@@ -91,7 +91,7 @@ export const waiting = [
     await script.after('stage-confirmed', 6)
     const { asked, processes } = script.leader
     script.note('the consumers are late in every other look')
-    const looksMax = asked.verdicts + 400
+    const looksMax = asked.verdicts + 2000
     while (!script.hasEnded && asked.verdicts < looksMax) {
       const { verdicts } = asked
       for (const process of processes.all) process.values = verdicts % 2 ? 'applied' : 'late'
