@@ -211,6 +211,7 @@ export function respondingUrl (urls: string): string {
 }
 
 export function refuseMixedUrls ({ problem, solution }: Fault): never {
+  if (hasWarnedOfMixedUrls) throw new ExplainedError('cannot continue with the URLs of different clusters.')
   throw new ExplainedError(`${problem} ${solution}`)
 }
 

@@ -16,6 +16,8 @@ test('refuses writes and locks, and warns of reads, with URLs of two clusters', 
   const settings = { CHANGEWELL_URL: nodes.map(({ url }) => url).join(',') }
   matches(t, await run(t, ['tenants', 'create', 'shop'], settings), { code: 1, stderr: mixed })
   matches(t, await run(t, ['lock', 'acme/web', 'job', '--', 'echo', 'ran'], settings), { stdout: '', stderr: mixed })
+  const put = await run(t, ['put', 'acme/web', 'colour', '--text', 'red'], settings)
+  t.strictSame([put.code, put.stderr.split(mixed).length - 1], [1, 1], 'names the clusters once')
   t.strictSame(nodes.map(({ app }) => app.database.revision), [2, 2])
   matches(t, await run(t, ['collections', 'acme'], settings), { code: 0, stdout: 'web\n', stderr: mixed })
   matches(t, await run(t, ['run', 'acme/web', '--no-cache', '--', 'sleep', '1'], settings), { code: 0, stderr: mixed })
