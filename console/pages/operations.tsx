@@ -7,7 +7,7 @@ import { ageText, timeText } from '../parts/text/format.ts'
 import { bytesText, numberText } from '../../lib/amounts.ts'
 import { membersOf } from '../../model/json/json-text.ts'
 import { useLoaded } from '../api/load.ts'
-import { Failure } from '../parts/notice.tsx'
+import { Failure, Notice } from '../parts/notice.tsx'
 import { Table } from '../parts/table.tsx'
 import { ValueEditor } from '../parts/value-editor.tsx'
 import { ValueView } from '../parts/value-view.tsx'
@@ -145,10 +145,16 @@ function SettingsSection () {
 
 /** The rights of each user, as in the files of this node. */
 function PermissionsSection () {
+  const { permissive } = useCaller()
   const { value, error } = useLoaded((signal) => get<Callers>('access', signal), [])
   return (
     <section>
       <h2>Permissions</h2>
+      {permissive && (
+        <Notice kind='warning'>
+          These rights apply after <code>changewell auth enforce</code>. Until then, every caller has all permissions.
+        </Notice>
+      )}
       <Failure error={error} />
       {value !== undefined && (
         <Table

@@ -162,3 +162,10 @@ test('lists the issuer of pods with its setting and its last failure', { skip: w
   await t.resolves(page.getByRole('row', { name: /^kubernetes .*returned status 503.*CHANGEWELL_AUTH_SERVICE_ACCOUNTS/ }).waitFor())
   await checkAccessibility(t, page, 'issuers')
 })
+
+test('says that the listed rights do not apply in permissive mode', { skip: without('chromium') }, async (t) => {
+  const { url } = await startNodeProcess(t)
+  await send(url, 'POST', 'auth/enable', { permissive: true })
+  const page = await openPage(t, url, 'operations')
+  t.match(await page.getByText('These rights apply after').innerText(), 'every caller has all permissions')
+})
