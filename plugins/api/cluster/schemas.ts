@@ -149,7 +149,7 @@ export const cluster = Type.Object({
     id: exampleMember.id,
     clusterId: '6aa1e34af74864e9',
     clusterVersion: 6,
-    clusterVersionSupported: 5,
+    clusterVersionSupported: 6,
     leader: exampleMember.id,
     term: 3,
     revision: 1042,
