@@ -3,6 +3,7 @@ import { test, type Test } from 'tap'
 import { commandsOf, run } from '../app/command.ts'
 import { StreamReader } from '../feeds/stream-reader.ts'
 import { authority, leaf, PemFolder } from '../support/certificates.ts'
+import { inSeconds, startIssuer } from '../support/issuer.ts'
 import { containing, matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'
@@ -57,6 +58,22 @@ test('lists the roles for a body and for invalid credentials, with a limit for e
   for (let n = 0; n < 25; n++) await node.get(`/tenants/t${n}`)
   const list = await missing()
   t.strictSame([list[0], list.length, (await node.get('/auth', admin)).body.truncated], ['token:shop write pay', 21, true])
+})
+
+test('takes the user of an issuer to enforced roles without a failed request', async (t) => {
+  const { node, admin, missing } = await startPermissive(t)
+  const issuer = await startIssuer(t)
+  const [ann, expired] = [await issuer.sign(), await issuer.sign({ exp: inSeconds(-3600) })]
+  const read = async (token: string, tenant = 'shop') => (await node.get(`/tenants/${tenant}`, withSecret(token))).status
+  t.equal(await read(ann), 200, 'before the cluster knows the issuer')
+  await node.put('/issuers/corp', issuer.settings, admin)
+  t.strictSame([await read(ann), await read(expired)], [200, 200])
+  t.strictSame(await missing(), ['corp:ann read shop', 'null read shop'])
+  await node.put('/rules/user:corp:ann', { read: ['shop'] }, admin)
+  t.strictSame(await missing(), ['null read shop'])
+  t.equal((await node.put('/issuers/own', issuer.settings, withSecret(ann))).status, 403)
+  await node.post('/auth/enforce', {}, admin)
+  t.strictSame([await read(ann), await read(ann, 'pay'), await read(expired)], [200, 403, 401])
 })
 
 test('names permissive mode in status until the roles are enforced', async (t) => {

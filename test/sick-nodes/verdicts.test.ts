@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import t, { type Test } from 'tap'
 import { openReplica, type Replica } from '../../clients/node/src/index.ts'
+import type { Consumer } from '../../model/consumer.ts'
 import { start, type Installation } from '../app/command.ts'
 import { previousBuild } from '../prepare/releases.ts'
 import { startBalancer } from '../support/cluster/balancer.ts'
@@ -25,12 +26,15 @@ const previous: Installation = { program: [process.execPath, join(folder, 'dist/
 const waiting = ['--wait', '30s', '--bake', '20s', '--revert-on-failure']
 const optionsByUse = { wait: waiting, previous: waiting, trial: ['--stages', '50%:20s', '--wait', '30s'] }
 
-async function openService (t: Test, node: ClusterNode, tenant: string, url: string): Promise<Replica[]> {
+/** @param isHarmful returns true once the new value makes an instance unready */
+async function openService (t: Test, node: ClusterNode, tenant: string, url: string, isHarmful?: () => boolean) {
   const place = { tenant, collection: 'env' }
   const changes = [{ type: 'tenant-create', tenant }, { type: 'collection-create', ...place }, { ...place, key: 'MODE', data: 'old' }]
   await node.write('POST', '/imports', { changes })
-  const replicas = await Promise.all(['a', 'b'].map((instance) => (
-    openReplica({ url, tenant, inherit: true, logProblems: false, consumer: { name: 'web', instance } }))))
+  const replicas: Replica[] = await Promise.all(['a', 'b'].map((instance, at) => {
+    const probe = isHarmful && { ready: () => !isHarmful() || valueOf(replicas[at]!) === 'old' }
+    return openReplica({ url, tenant, inherit: true, logProblems: false, consumer: { name: 'web', instance, ...probe } })
+  }))
   t.teardown(() => Promise.all(replicas.map((replica) => replica.close())))
   await waitFor(async () => ((await node.get(`/tenants/${tenant}/consumers`)).body.consumers as []).length > 1, 'reports')
   return replicas
@@ -65,5 +69,36 @@ for (const [name, startFault] of Object.entries(faults)) {
     cluster.healAll()
     await sick.call('PUT', '/health', { up: true })
     await Promise.all(commands)
+  })
+}
+
+for (const [name, startFault] of Object.entries(faults)) {
+  void t.test(`takes back changes that start to fail with ${name}`, async (t) => {
+    const cluster = await Cluster.start(t, 3)
+    const sick = await cluster.leader()
+    const url = await startBalancer(t, [sick])
+    const uses = ['wait', 'trial'] as const
+    let isHarmful = false
+    const services = await Promise.all(uses.map((use) => openService(t, sick, use, url, () => isHarmful)))
+    const settings = { CHANGEWELL_URL: cluster.nodes.map(({ url }) => url).join() }
+    const commands = uses.map((use) => (
+      start(t, ['put', `${use}/env`, 'MODE', '--text', 'new', ...optionsByUse[use]], settings).ended))
+    await waitFor(() => services.every((replicas) => replicas.map(valueOf).includes('new')), 'the first instances', 60)
+    await waitFor(async () => {
+      const consumers = (await sick.get('/consumers')).body.consumers as Consumer[]
+      const [stage] = (await sick.get('/proposals/1')).body.stages as Array<{ state: string }>
+      return stage!.state === 'baking' && consumers.every(({ lag }) => lag === 0)
+    }, 'the confirmations')
+
+    await startFault(cluster, sick)
+    isHarmful = true
+    await sleep(faultMs)
+    cluster.healAll()
+    await sick.call('PUT', '/health', { up: true })
+    for (const { code, stderr } of await Promise.all(commands)) {
+      t.not(code, 0)
+      t.match(stderr, /not ready/)
+    }
+    await waitFor(() => services.flat().every((replica) => valueOf(replica) === 'old'), 'the old values', 60)
   })
 }

@@ -28,18 +28,16 @@ async function roll (styles: Style[], seconds: number, harm?: Slot['harm']) {
   return `${resultOf(rollouts.record)}: ${rollouts.describeEvents()}`
 }
 
-const completed = /^completed: .*stage-passed/
-
 test('gets the last reports beside a job that has not declared itself', async (t) => {
-  t.match(await roll([{ ...web, size: 12 }, job], 8), completed)
+  t.match(await roll([{ ...web, size: 12 }, job], 8), /^completed: .*stage-passed/)
 })
 
 test('completes a stage with workers that live for three seconds', async (t) => {
-  t.match(await roll([web, worker], 120), completed)
+  t.match(await roll([web, worker], 120), /^completed: .*stage-passed/)
 })
 
 test('remembers the usual life of a single process for more than 200 restarts', async (t) => {
-  t.match(await roll([{ ...worker, size: 1 }], 600), completed)
+  t.match(await roll([{ ...worker, size: 1 }], 600), /^completed: .*stage-passed/)
 })
 
 test('aborts if the change makes such processes crash', async (t) => {
