@@ -97,9 +97,11 @@ async function testReconnects (t: Test, language: Language): Promise<void> {
   await Promise.all(replicas.map((replica) => replica.reached(revision)))
   const { length } = proxy.requests
   proxy.disconnect()
-  await waitFor(() => proxy.requests.length >= length + replicas.length, 'the replicas to reconnect')
-  const times = proxy.requests.slice(length, length + replicas.length).map(({ receivedAt }) => receivedAt)
-  // A slow machine only makes this time longer, so it cannot cause a failure.
+  // Each replica first catches up with its tenant. Its later requests must not count as further replicas.
+  const returns = () => proxy.requests.slice(length).filter(({ url }) => url.startsWith('/tenants/'))
+  await waitFor(() => returns().length >= count, 'the replicas to reconnect')
+  const times = returns().map(({ receivedAt }) => receivedAt)
+  // Random pauses of up to a second make this about 500 ms.
   const middleHalfMs = times[count * 3 / 4]! - times[count / 4]!
   t.ok(middleHalfMs > 250, `half of the requests arrive within ${Math.round(middleHalfMs)} ms`)
   const last = await tenant.put('third', 3)
