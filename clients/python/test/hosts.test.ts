@@ -116,7 +116,7 @@ for (const [name, [command, count]] of Object.entries(hosts)) {
 }
 
 t.test('the workers of uWSGI refuse a replica that has missed the fork', { skip }, async (t) => {
-  const host = await start(t, uwsgi)
+  const host = await start(t, uwsgi.replace('--module=web', '--module=unhooked'))
   await host.until(async () => await host.answer() !== '1' && /RuntimeError.*set lazy-apps/.test(host.output), 'the error')
   t.match(host.output, /uWSGI forks without telling Python/)
 })
