@@ -50,7 +50,10 @@ export const rolloutMutants: readonly Mutant[] = [
   {
     name: 'the pause of a rollout counts as baking',
     mistake: 27,
-    edits: [{ file: watch, find: 'this.#bakingAt = null', replace: '' }],
+    edits: [
+      { file: watch, find: 'this.#bakingAt = null\n  }', replace: '}' },
+      { file: watch, find: 'this.#bakingAt = null\n    this.#endedAt = null', replace: 'this.#endedAt = null' },
+    ],
     seed: 244,
     invariant: 'full baking time',
   },
