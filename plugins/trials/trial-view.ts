@@ -79,8 +79,8 @@ export class TrialView {
   }
 
   /**
-   * Gives each tried crew the usual life of an earlier view, if the rosters have forgotten its ends
-   * without the trial. Returns the habits for the next view.
+   * Restores the habits that an earlier view has found, because the rosters forget old processes.
+   * Returns the habits for the next view.
    */
   keepHabits (earlier: Habits): Habits {
     const habits: Habits = new Map()
