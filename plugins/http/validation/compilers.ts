@@ -49,8 +49,7 @@ export function buildValidatorCompiler (): FastifySchemaCompiler<Schema> {
       return compileLazily(schema)
     }
     if (httpPart === 'querystring') requireAdditionalProperties(schema, `the query of ${method} ${url}`)
-    const normalized = httpPart === 'headers' ? withLowerCaseNames(schema) : schema
-    return compileLazily(normalized, buildCoercion(normalized))
+    return compileLazily(httpPart === 'headers' ? withLowerCaseNames(schema) : schema, buildCoercion)
   }
 }
 
@@ -78,12 +77,14 @@ function oncePerText<Source, Compiled> (compile: (schema: Source) => Compiled): 
   }
 }
 
-function compileLazily (schema: Schema, coerce?: (data: Record<string, unknown>) => void): Validator {
+function compileLazily (schema: Schema, coercionOf?: typeof buildCoercion): Validator {
   let validate: ValidateFunction | null = null
+  let coerce: ReturnType<typeof buildCoercion> | undefined
   const check: Validator = (data) => {
     // A route that reads its body as a stream or as bytes validates the content itself.
     if (data instanceof Readable || Buffer.isBuffer(data)) return true
     validate ??= validatorOf(schema)
+    coerce ??= coercionOf?.(schema)
     coerce?.(data as Record<string, unknown>)
     const valid = validate(data)
     check.errors = validate.errors ?? null
