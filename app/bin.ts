@@ -2,4 +2,5 @@
 /* The installed command. changewell.mjs has the same code as main.js, and starts much faster. */
 import { usesPackage } from './uses-package.ts'
 
-await import(usesPackage(process.argv.slice(2)) ? './main.js' : '../changewell.mjs')
+const program = usesPackage(process.argv.slice(2)) ? './main.js' : '../changewell.mjs'
+await import(program)

@@ -1,6 +1,7 @@
-import { pino, stdTimeFunctions, type DestinationStream, type Logger } from 'pino'
+import { pino, stdSerializers, stdTimeFunctions, type DestinationStream, type Logger } from 'pino'
 import type { Config } from './config.ts'
 import { escapeControls } from '../lib/escape-controls.ts'
+import { withSourceLines } from '../lib/source-lines.ts'
 import { openLogOutput } from './log-output.ts'
 
 export interface Log {
@@ -21,9 +22,16 @@ export async function openLog (config: Pick<Config, 'logLevel' | 'logFormat'>): 
     level: config.logLevel,
     timestamp: stdTimeFunctions.isoTime,
     formatters: { level: (level: string) => ({ level }) },
+    serializers: { err: serializeError },
   }
   const logger = pino(options, isPretty(config) ? await formatted(output) : plain(output))
   return { logger, output }
+}
+
+function serializeError (error: unknown): unknown {
+  const serialized = stdSerializers.err(error as Error)
+  if (error instanceof Error) serialized.stack = withSourceLines(serialized.stack)
+  return serialized
 }
 
 /** Log lines contain names and texts from clients. */

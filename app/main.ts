@@ -9,6 +9,7 @@ import { subcommandFirst } from '../cli/options/subcommand-first.ts'
 import { findCommand } from '../cli/options/synonyms.ts'
 import { guardTerminal } from '../cli/terminal/guard.ts'
 import { ExplainedError } from '../lib/explained-error.ts'
+import { withSourceLines } from '../lib/source-lines.ts'
 import { version } from './version.ts'
 
 /**
@@ -161,7 +162,7 @@ function explain (error: unknown): void {
     exit(1)
   } else {
     // Node.js would print the error past the guard of the terminal.
-    stderr.write(`${withoutSecrets(inspect(error))}\n`)
+    stderr.write(`${withoutSecrets(withSourceLines(inspect(error)))}\n`)
     exit(1)
   }
 }

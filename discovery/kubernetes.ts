@@ -38,7 +38,7 @@ export default async function openKubernetes (context: ProviderContext<Kubernete
   const { settings, logger } = context
   const { serviceAccountDir, server = null } = settings
   const namespace = settings.namespace || await namespaceOf(serviceAccountDir)
-  const api = new Api(await loadClient(), { serviceAccountDir, namespace, server })
+  const api = new Api({ serviceAccountDir, namespace, server })
   return new KubernetesProvider(api, settings, logger)
 }
 
@@ -49,16 +49,6 @@ async function namespaceOf (serviceAccountDir: string): Promise<string> {
   } catch (error) {
     throw settingsError(`cannot read the namespace from ${path} (${(error as Error).message}). Mount the service account token in the pod ` +
       '(automountServiceAccountToken), or set CHANGEWELL_KUBERNETES_SERVICE_ACCOUNT_DIR', error)
-  }
-}
-
-/** The client library is large, so it is an optional dependency. */
-async function loadClient (): Promise<typeof import('@kubernetes/client-node')> {
-  try {
-    return await import('@kubernetes/client-node')
-  } catch (error) {
-    throw settingsError(`CHANGEWELL_DISCOVERY is kubernetes, but the client library cannot be loaded: ${(error as Error).message}. ` +
-      'Install it: npm install @kubernetes/client-node@1.4', error)
   }
 }
 

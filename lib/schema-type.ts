@@ -1,2 +1,2 @@
-// The build replaces this file with a bundle, because loading the 370 modules of TypeBox would delay each start.
+// The build contains TypeBox, because loading its 370 modules would delay each start.
 export { Type } from 'typebox'

@@ -7,18 +7,21 @@ import { parseArgs } from 'node:util'
 import { bundle, importsOf, output, project } from './runner/bundle.js'
 import { costOf, measureUnit } from './runner/cost.js'
 import { reportCoverage } from './runner/coverage.js'
+import { recordDurations, shardsOf, startsEarly } from './runner/durations.js'
 import { excerptOf, failureLines, timingTables } from './runner/report.js'
 import { Results } from './runner/results.js'
 import { runFile } from './runner/run-file.js'
-import { namedFiles, runsAlone, startsEarly, suiteOf, suites } from './runner/suites.js'
+import { namedFiles, runsAlone, suiteOf, suites } from './runner/suites.js'
 
 /** `freePort` has this many ranges of ports. */
 const jobsMax = 8
+const shardsMax = 256
 const seedLimit = 2 ** 31
 
 const usage = `Usage: node test/run.js [options] [file or folder ...]
 
 Runs all tests, or the tests in the given files and folders. Keeps logs and timings in .cache/test-results.
+The last line counts assertions. The line above it counts files and tests.
 
 Suites, which test/runner/suites.js defines (default: all):
   --quick          the tests of "npm test"; they find no other programs, and a skipped test fails
@@ -31,9 +34,12 @@ Options:
   --explore        run only the tests with random inputs, with a new seed
   --seed N         use this seed instead of the fixed one
   --grep PATTERN   run only top-level tests whose names match this regular expression
+  --shard I/N      divide the files into N parts of similar duration, and run part I, from 1 to N
   --jobs N         number of files that run at the same time, at most ${jobsMax} (default: CPU cores + 2)
+  --list           run nothing, and print the selected files
   --coverage       measure which lines the tests execute, and write a report to .cache/coverage
   --timings        run nothing, and print where the time of the last runs went, and their cost
+  --record         run nothing, and save the durations of the last runs for --shard
   --help           print this text`
 
 const { values, positionals } = readArguments()
@@ -44,17 +50,27 @@ if (!(jobs >= 1)) fail('--jobs must be a positive number.')
 if (values.explore && values.failed) fail('--explore takes a new seed. To repeat its failures, use --seed N --failed.')
 const seed = values.seed ?? (values.explore ? String(randomInt(seedLimit)) : process.env.TEST_SEED)
 if (seed !== undefined && !(/^\d+$/.test(seed) && seed < seedLimit)) fail(`The seed must be an integer from 0 to ${seedLimit - 1}.`)
+const shard = readShard()
 
 const paths = positionals.map((path) => relative(project, path))
 const results = new Results(seed)
 // `.ci/run` reads the last line.
 if (values.timings) end(`${timingTables(earlierResults())}\n\nCost: ${costOf(earlierResults())}`)
+if (values.record) {
+  const passed = earlierResults().filter(({ isOk }) => isOk)
+  recordDurations(passed)
+  end(`Recorded ${counted(passed.length, 'file')} in test/runner/durations.json.`)
+}
 
-const candidates = values.failed ? earlierResults().filter(({ isOk }) => !isOk).map(({ file }) => file) : findTests()
+const candidates = values.failed
+  ? earlierResults().filter(({ isOk }) => !isOk).map(({ file }) => file)
+  : shardsOf(findTests(), shard.count)[shard.number - 1]
 if (values.failed && candidates.length === 0) end('No recorded run has failed with this seed and this version of Node.js.')
-const modules = await bundle(candidates, values.coverage === true)
+const needsImports = values.unit || values.explore
+const modules = values.list && !needsImports ? {} : await bundle(candidates, values.coverage === true)
 const files = candidates.filter((file) => (!values.unit || isUnitTest(file)) && (!values.explore || isRandom(file)))
 if (files.length === 0) fail('No test file matches these options. Name other files, or remove an option.')
+if (values.list) end(files.join('\n'))
 if (seed !== undefined) console.log(`Seed: ${seed}`)
 
 const finished = []
@@ -82,13 +98,24 @@ async function runAll (list, job) {
 
 function readArguments () {
   const options = {}
-  for (const name of [...suites, 'failed', 'unit', 'explore', 'coverage', 'timings', 'help']) options[name] = { type: 'boolean' }
-  for (const name of ['seed', 'grep', 'jobs']) options[name] = { type: 'string' }
+  const switches = [...suites, 'failed', 'unit', 'explore', 'list', 'coverage', 'timings', 'record', 'help']
+  for (const name of switches) options[name] = { type: 'boolean' }
+  for (const name of ['seed', 'grep', 'jobs', 'shard']) options[name] = { type: 'string' }
   try {
     return parseArgs({ allowPositionals: true, options })
   } catch (error) {
     fail(`${error.message}\n\n${usage}`)
   }
+}
+
+function readShard () {
+  if (values.shard === undefined) return { number: 1, count: 1 }
+  const other = ['failed', 'timings', 'record'].find((name) => values[name])
+  if (other !== undefined) fail(`--${other} uses all results of this checkout. Remove --shard.`)
+  const [, number, count] = /^([1-9]\d*)\/(\d+)$/.exec(values.shard)?.map(Number) ?? []
+  const isValid = number <= count && count <= shardsMax
+  if (!isValid) fail(`--shard must be I/N, such as 2/3. I is from 1 to N, and N is at most ${shardsMax}.`)
+  return { number, count }
 }
 
 /** Returns the selected test files, relative to the project. */
@@ -129,7 +156,7 @@ function isRandom (file) {
   return importsOf(file, modules).has('test/support/seed.ts')
 }
 
-/** `.ci/run` reads the line "Failures:" and the last line. */
+/** `.ci/run` reads the skipped tests, the line "Failures:" and the last two lines. */
 function printSummary () {
   const total = (kind) => finished.reduce((sum, { counts }) => sum + counts[kind], 0)
   const skipReasons = new Set(finished.flatMap((result) => result.skipReasons))
@@ -142,7 +169,12 @@ function printSummary () {
     for (const failure of failures) console.log(`\n${failure.file}\n${excerptOf(failure)}\nLog: ${relative(project, results.logOf(failure))}`)
     console.log(['\nRepeat one file, or all that have failed:', ...failures.map(({ file }) => file), '--failed'].join(`\n  ${command} `))
   }
+  console.log(`${counted(finished.length, 'file')}, ${counted(total('tests'), 'test')}. Assertions:`)
   console.log(`${total('pass')} passed, ${total('fail')} failed`)
+}
+
+function counted (count, noun) {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
 function end (message) {

@@ -4,9 +4,10 @@
  *
  * Usage: node tools/build-command.js FILE
  */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { dirname, extname, join, resolve } from 'node:path'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname, extname, resolve } from 'node:path'
 import { build, transform } from 'esbuild'
+import { licensesOf } from './licenses.js'
 
 const entry = 'app/main.ts'
 
@@ -39,7 +40,12 @@ ${runModules}
 runModules('${entry}', {
 ${lines.join('\n')}
 }, { __export, __toCommonJS })
-${licensesOf(Object.keys(inputs))}`
+/*
+Changewell has the Apache License 2.0. This file also contains the following packages.
+
+${licensesOf(Object.keys(inputs)).replaceAll('*/', '* /')}
+*/
+`
 const [, , output] = process.argv
 mkdirSync(dirname(output), { recursive: true })
 // ASCII needs no decoding.
@@ -88,7 +94,7 @@ async function findModules () {
   }
   const plugins = [{ name: 'commands', setup }]
   const options = { bundle: true, platform: 'node', preserveSymlinks: true, metafile: true, write: false }
-  const { metafile } = await build({ ...options, entryPoints: [entry], plugins })
+  const { metafile } = await build({ ...options, format: 'esm', entryPoints: [entry], plugins })
   return metafile.inputs
 }
 
@@ -109,18 +115,6 @@ async function compile (path) {
   const rest = code.replace(exportHelpers, '')
   // Other generated code, such as that for class fields, can call the inner helpers too.
   return /\b__(defProp|getOwnProp|hasOwnProp|copyProps)/.test(rest) ? code : rest
-}
-
-/** Returns a comment with the licenses of the packages. */
-function licensesOf (paths) {
-  const folders = new Set(paths.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []))
-  const texts = [...folders].sort().map((folder) => {
-    const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
-    const file = readdirSync(folder).find((each) => /^licen[cs]e/i.test(each))
-    return `${name} ${version}\n\n${file === undefined ? license : readFileSync(join(folder, file), 'utf8')}`
-  })
-  const all = ['Changewell has the Apache License 2.0. This file also contains the following packages.', ...texts]
-  return `/*\n${all.join('\n\n').replaceAll('*/', '* /')}\n*/\n`
 }
 
 function escapeCharacter (character) {

@@ -6,17 +6,15 @@ import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { buildSync } from 'esbuild'
 import { buildConsole } from '../console/build.js'
 
 /** This file contains the hash of the sources. It exists only after a complete build, because it is written last. */
 const record = 'dist/.sources'
 
 const hash = createHash('sha256')
-const { include } = JSON.parse(readFileSync('tsconfig.build.json', 'utf8'))
-const sources = include.flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
-const settings = ['tsconfig.json', 'tsconfig.build.json', 'package-lock.json', 'tools/build-command.js']
-for (const path of [...settings, ...sources.sort()]) {
+const { folders, files } = JSON.parse(readFileSync('tools/build-inputs.json', 'utf8'))
+const sources = folders.flatMap((folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name)))
+for (const path of [...files, ...sources.sort()]) {
   if (statSync(path).isFile()) hash.update(`${path}\0`).update(readFileSync(path)).update('\0')
 }
 const digest = hash.digest('hex')
@@ -26,9 +24,12 @@ if (!existsSync(record) || readFileSync(record, 'utf8') !== digest) {
   // Otherwise, the output of a deleted source file would remain.
   rmSync('dist', { recursive: true, force: true })
   try {
-    execFileSync(process.execPath, ['node_modules/@typescript/native/bin/tsc', '-p', 'tsconfig.build.json'], { stdio: 'inherit' })
-    bundleTypeBox()
-    execFileSync(process.execPath, ['tools/build-command.js', 'dist/changewell.mjs'], { stdio: 'inherit' })
+    const run = (...args) => execFileSync(process.execPath, args, { stdio: 'inherit' })
+    // Only the declarations of the exports.
+    run('node_modules/@typescript/native/bin/tsc', '-p', 'tsconfig.build.json')
+    run('tools/build-program.js', 'dist')
+    run('tools/build-kubernetes-client.js', 'dist')
+    run('tools/build-command.js', 'dist/changewell.mjs')
     writeFileSync(record, digest)
   } catch {
     // The compiler has already printed its errors.
@@ -37,15 +38,3 @@ if (!existsSync(record) || readFileSync(record, 'utf8') !== digest) {
 }
 // This takes only a tenth of a second.
 await buildConsole('dist/browser')
-
-/** Loading the 370 modules of TypeBox one by one would delay each start of a node. */
-function bundleTypeBox () {
-  buildSync({
-    entryPoints: ['lib/schema-type.ts'],
-    outdir: 'dist/lib',
-    bundle: true,
-    format: 'esm',
-    banner: { js: `/*\n${readFileSync('node_modules/typebox/license', 'utf8')}\n*/` },
-  })
-  rmSync('dist/lib/schema-type.js.map')
-}

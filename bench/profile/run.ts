@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { threadTimes, type ThreadTimes } from '../measure/cpu-time.ts'
 import { shown } from '../report/numbers.ts'
 import { summarise, type CpuProfile, type Share } from './cpu-profile.ts'
+import { withSourceFrames } from './source-frames.ts'
 
 const functionsShown = 40
 
@@ -38,11 +39,11 @@ export async function measurePeriod (processes: Profiled[], work: () => Promise<
 
 /** Describes how much time each process used per write, by part and by function. The processes must have exited. */
 export async function describe (
-  processes: Profiled[], { from, to, before, after, responses }: Period
+  processes: Profiled[], { from, to, before, after, responses }: Period, dist: string
 ): Promise<string> {
   const texts: string[] = []
   for (const [at, { title, folder }] of processes.entries()) {
-    const { idle, parts, functions } = summarise(await readProfile(folder), from, to)
+    const { idle, parts, functions } = summarise(withSourceFrames(await readProfile(folder), dist), from, to)
     const spent = (of: keyof ThreadTimes): number => (after[at]![of] - before[at]![of]) / responses
     const mainMicros = spent('mainSeconds') * 1e6
     texts.push(`## ${title}\n`,

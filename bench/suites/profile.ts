@@ -38,7 +38,7 @@ export async function clusterProfile (options: SuiteOptions): Promise<void> {
 }
 
 async function run (
-  { quick, print }: SuiteOptions, server: BenchServer, profiled: Profiled[], connections: number
+  { dist, quick, print }: SuiteOptions, server: BenchServer, profiled: Profiled[], connections: number
 ): Promise<void> {
   const requests = keys.map((key) => server.put(key, value))
   const { port } = server
@@ -55,7 +55,7 @@ async function run (
   await server.stop()
   await client.close()
   print(`# Profile of writes at ${connections} connections\n\n${summary}\n`)
-  print(await describe(profiled, spent))
+  print(await describe(profiled, spent, dist))
 }
 
 async function inFolder (work: (folder: string) => Promise<void>): Promise<void> {

@@ -1,11 +1,10 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { RequestContext, ResponseContext, V1Lease, V1Pod, V1PodList } from '@kubernetes/client-node'
+import { CoordinationV1Api, CoreV1Api, KubeConfig, Observable, Watch } from '../../lib/kubernetes-client.ts'
 import { withDeadline } from '../deadline.ts'
 import { DiscoveryError } from '../provider.ts'
 import { toKubernetesError, KubernetesError, statusOf, type Right } from './failure.ts'
-
-type Client = typeof import('@kubernetes/client-node')
 
 export interface ApiOptions {
   /** Directory with the files `token` and `ca.crt`, as mounted by Kubernetes. */
@@ -36,17 +35,13 @@ const merge = 'application/merge-patch+json'
 export class Api {
   readonly server: string
   readonly namespace: string
-  readonly #client: Client
-  readonly #config: InstanceType<Client['KubeConfig']>
-  readonly #core: InstanceType<Client['CoreV1Api']>
-  readonly #coordination: InstanceType<Client['CoordinationV1Api']>
+  readonly #config: KubeConfig
+  readonly #core: CoreV1Api
+  readonly #coordination: CoordinationV1Api
 
-  /**
-   * @param client the client library, which is an optional dependency
-   * @throws DiscoveryError outside of a pod, if no server is given
-   */
-  constructor (client: Client, { serviceAccountDir, namespace, server }: ApiOptions) {
-    const config = new client.KubeConfig()
+  /** @throws DiscoveryError outside of a pod, if no server is given */
+  constructor ({ serviceAccountDir, namespace, server }: ApiOptions) {
+    const config = new KubeConfig()
     // Only the server URL is taken from this configuration. Token and CA files are set below.
     config.loadFromCluster()
     this.server = server ?? config.getCurrentCluster()!.server
@@ -66,10 +61,9 @@ export class Api {
     config.loadFromClusterAndUser(
       { name: 'in-cluster', server: this.server, caFile: join(serviceAccountDir, 'ca.crt'), skipTLSVerify: false },
       { name: 'service-account' })
-    this.#client = client
     this.#config = config
-    this.#core = config.makeApiClient(client.CoreV1Api)
-    this.#coordination = config.makeApiClient(client.CoordinationV1Api)
+    this.#core = config.makeApiClient(CoreV1Api)
+    this.#coordination = config.makeApiClient(CoordinationV1Api)
   }
 
   /** Returns all pods that match the selector. The result is consistent, not from a cache of the server. */
@@ -140,7 +134,7 @@ export class Api {
     const { namespace } = this
     const path = `/api/v1/namespaces/${namespace}/pods`
     const query = { labelSelector, resourceVersion, timeoutSeconds: seconds, allowWatchBookmarks: true }
-    const watch = new this.#client.Watch(this.#config)
+    const watch = new Watch(this.#config)
     const what = `watch pods in the namespace ${namespace}`
     let failure: unknown = null
     await withDeadline(seconds * 1000 + watchGraceMs, signal, (ended) => new Promise<void>((resolve) => {
@@ -187,7 +181,6 @@ export class Api {
   }
 
   #options (signal: AbortSignal, contentType: string | undefined): CallOptions {
-    const { Observable } = this.#client
     return {
       middlewareMergeStrategy: 'append',
       middleware: [{
@@ -202,7 +195,7 @@ export class Api {
   }
 }
 
-type CallOptions = NonNullable<Parameters<InstanceType<Client['CoreV1Api']>['readNamespacedPod']>[1]>
+type CallOptions = NonNullable<Parameters<CoreV1Api['readNamespacedPod']>[1]>
 
 function right (group: Right['group'], resource: Right['resource'], verb: Right['verb']): Right {
   return { group, resource, verb }

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { extname } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
+import { builtFile } from '../../lib/built-file.ts'
 import { Problem } from '../../model/problem.ts'
 import { commandFileRoutes } from './command-file.ts'
 
@@ -9,7 +10,7 @@ import { commandFileRoutes } from './command-file.ts'
  * The output of console/build.js: the console, and the documentation in the subfolder `docs`. It does not exist if the
  * node runs from its TypeScript sources.
  */
-const folder = new URL('../../browser/', import.meta.url)
+const folder = builtFile('browser/')
 
 const types: Record<string, string> = {
   '.css': 'text/css; charset=utf-8',

@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
+import { builtFile, isBuilt } from '../../lib/built-file.ts'
 import { FairQueue, type QueuePath } from '../../lib/pacing/fair-queue.ts'
 import type { Job, JobResult } from './job.ts'
 
@@ -94,7 +95,7 @@ export class Lane {
 }
 
 function startWorker (maxOldGenerationSizeMb: number): Worker {
-  const url = new URL(`../schemas/${import.meta.url.endsWith('.ts') ? 'source-worker' : 'worker'}.js`, import.meta.url)
+  const url = builtFile(`plugins/schemas/${isBuilt() ? 'worker' : 'source-worker'}.js`)
   const worker = new Worker(url, { execArgv: [], resourceLimits: { maxOldGenerationSizeMb } })
   // `#send` reports the errors of a job. A worker that is being ended can also fail.
   return worker.on('error', () => {})

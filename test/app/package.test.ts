@@ -1,6 +1,6 @@
 /* Releases a fresh clone, and installs each artifact. `git-install.ts` tests the other ways to install. */
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import t from 'tap'
 import { versionChanges } from '../../tools/release/version-changes.ts'
@@ -58,6 +58,9 @@ t.test('contains the files that users need, and no others', { skip }, async (t) 
     ['darwin-arm64', 'darwin-x64', 'linux-arm64', 'linux-x64', 'win32-arm64', 'win32-x64']
       .map((platform) => `node_modules/rocksdb-native/prebuilds/${platform}/rocksdb-native.node`),
     'contains RocksDB for the supported systems only')
+  const stats = [...files].map((path) => statSync(join(modules, 'changewell', path))).filter((stat) => stat.isFile())
+  const mebibytes = stats.reduce((sum, { size }) => sum + size, 0) / 2 ** 20
+  t.ok(mebibytes <= 100, `has ${mebibytes.toFixed(1)} MiB with its dependencies`)
 })
 
 t.test('runs changewell demo without a checkout', { skip }, async (t) => {

@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url'
 import { namesOf } from './names.ts'
 
 const [directory, url] = process.argv.slice(2) as [string, string]
-const load = (path: string) => import(pathToFileURL(resolve(directory, `dist/${path}.js`)).href)
+const load = (path: string) => import(pathToFileURL(resolve(directory, `${path}.ts`)).href)
 const names = await namesOf(url, {
   config: await load('app/config'),
   errors: await load('app/errors'),

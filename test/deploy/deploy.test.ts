@@ -364,9 +364,9 @@ test('Docker: the image has a non-root user, a health check and all source direc
   t.match(text, /libatomic1/)
   t.equal(text.match(/^FROM /gm)?.length, 2, 'has two stages')
   loadConfig(imageEnvironment(dockerfile().at(-1)!))
-  const { include } = JSON.parse(readFileSync(join(project, 'tsconfig.build.json'), 'utf8')) as { include: string[] }
+  const { folders, files } = JSON.parse(readFileSync(join(project, 'tools/build-inputs.json'), 'utf8'))
   const ignored = readFileSync(join(project, 'deploy/docker/Dockerfile.dockerignore'), 'utf8')
-  for (const directory of [...include, 'console']) t.match(ignored, new RegExp(`^!${directory}$`, 'm'))
+  for (const path of [...folders, ...files, 'console']) t.match(ignored, new RegExp(`^!${path}$`, 'm'))
 })
 
 test('Docker: checks health at the configured port and protocol', async (t) => {

@@ -18,8 +18,8 @@ export const tapBundle = join(output, 'node_modules/@tapjs/bundle/index.js')
 const bundledPackages =
   /^(typebox|fastify|@fastify\/(?!swagger-ui)|ajv|env-schema|prom-client|yaml|pino$|commander|jose|asn1js|fast-check)/
 
-/** This module starts the worker for schemas from the file next to it. It gets a bundle instead of the sources. */
-const workerStarter = 'plugins/schemas/lane.ts'
+/** This module finds the worker for schemas. It gets a bundle instead of the sources. */
+const fileFinder = 'lib/built-file.ts'
 
 /**
  * Packs all test files into one script, so that they can share its bytecode. A process runs only the modules that its
@@ -53,7 +53,7 @@ export async function bundle (files, isMeasured) {
     process.stdout.write('0 passed, 1 failed\n')
     process.exit(1)
   })
-  if (workerStarter in inputs) {
+  if ('plugins/schemas/lane.ts' in inputs) {
     await buildScript({
       entryPoints: ['plugins/schemas/worker.ts'], outfile: join(output, 'plugins/schemas/worker.js'), format: 'cjs', ...sourceMaps,
     })
@@ -109,7 +109,7 @@ function requirePackages ({ onResolve, onLoad }) {
 /** Tests find other files relative to their own source file. */
 function keepPaths ({ path }) {
   const source = readFileSync(path, 'utf8')
-  const url = pathToFileURL(path === join(project, workerStarter) ? join(output, 'plugins/schemas/lane.js') : path)
+  const url = pathToFileURL(path === join(project, fileFinder) ? join(output, 'lib/built-file.js') : path)
   const constants = `const sourceUrl = ${JSON.stringify(url)}, sourceFolder = ${JSON.stringify(dirname(path))}; `
   // Does not replace `'import.meta.url'` in quotation marks, which `test/support/build.ts` passes to esbuild.
   const contents = source

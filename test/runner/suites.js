@@ -80,13 +80,14 @@ const long = {
     'crowds', 'fast-path', 'imports', 'incident', 'inherited-history', 'list-cache', 'promotions', 'reach',
     'retry-receipts', 'stalls', 'tenant-history', 'undo', 'undo-rights',
   ],
-  'test/app': ['call', 'loaded-modules'],
+  'test/app': ['built-program', 'call', 'plugins'],
   'test/app/commands': [
     'access', 'checks', 'history', 'lock', 'outages', 'proportion', 'revert', 'rollouts', 'session', 'status',
     'synonyms', 'watch', 'watch-gaps', 'watch-signals', 'watch-trimmed',
   ],
   'test/auth': [
-    'audit', 'credentials', 'ended-tokens', 'reloads', 'resumed-readers', 'rights-changes', 'routes', 'visibility',
+    'audit', 'credentials', 'ended-tokens', 'permissive-cluster', 'reloads', 'resumed-readers', 'rights-changes',
+    'routes', 'visibility',
   ],
   'test/backup': ['access', 'cluster', 'commands', 'directory', 'format', 'inheritance', 'large'],
   'test/compatibility': ['commands'],
@@ -97,7 +98,7 @@ const long = {
     'sync-repair', 'trials', 'wait',
   ],
   'test/discovery': ['broken-provider', 'settings'],
-  'test/fairness': ['limits', 'open-files'],
+  'test/fairness': ['greedy', 'limits', 'open-files', 'retained'],
   'test/feeds': [
     'concurrent', 'copies', 'cut', 'deleted-tenant', 'history', 'limits', 'many', 'moves', 'progress', 'restore',
     'shutdown', 'stale-node', 'tenant-limits', 'trimmed-tenant',
@@ -120,7 +121,9 @@ const long = {
   'test/storage': [
     'compressed-database', 'damage', 'idempotency', 'image', 'restore', 'rocksdb', 'space', 'thread-pool',
   ],
-  'test/tls': ['ca-rotation', 'listeners', 'peers', 'reconnects', 'rotation', 'system-authorities', 'unread-response'],
+  'test/tls': [
+    'ca-rotation', 'cluster', 'listeners', 'peers', 'reconnects', 'rotation', 'system-authorities', 'unread-response',
+  ],
   'test/transfer': ['file-options', 'formats', 'other-systems', 'restore-tenant'],
   'test/tree': ['apply', 'dropped-fields', 'marks', 'spring'],
   'test/upgrade': ['previous-release'],
@@ -134,24 +137,18 @@ const overflow = {
     'files', 'learnt-addresses', 'moves', 'no-leader', 'processes', 'random.property', 'replaced-nodes', 'responses',
     'rolling-restart', 'urls',
   ],
-  'test/app': ['plugins'],
-  'test/auth': ['leaks.property', 'permissive-cluster'],
   'test/auth/jwt': ['long-commands'],
   'test/backup': ['interruptions'],
-  'test/cluster': ['disks', 'fault-tolerance', 'history-limits', 'many-readers', 'membership', 'recover', 'restart', 'second-cluster'],
+  'test/cluster': ['disks', 'fault-tolerance', 'history-limits', 'many-readers', 'restart', 'second-cluster'],
   'test/delivery': ['churn'],
   'test/delivery/weather': ['percentages', 'weather', 'workloads'],
   'test/discovery': ['joining'],
   'test/expiry': ['faults'],
-  'test/fairness': ['greedy', 'retained'],
   'test/feeds': ['slow', 'stale-verdict'],
   'test/fuzz': ['inject', 'sockets'],
   'test/raft': ['cluster-clock'],
   'test/schemas': ['commands'],
-  'test/simulation': ['mutants'],
-  'test/simulation/cli': ['run-mutants'],
   'test/storage': ['change-blocks', 'pending-values'],
-  'test/tls': ['cluster'],
   'test/transfer': ['load'],
   'test/tree': ['git-model', 'round-trip.property'],
 }
@@ -176,11 +173,6 @@ export function suiteOf (file) {
   return suites.find((suite) => files[suite].includes(file)) ??
     suites.find((suite) => folders[suite]?.some((folder) => file.startsWith(`${folder}/`))) ??
     (file.endsWith('.property.test.ts') ? 'slow' : 'quick')
-}
-
-/** At the end of a run, these long tests would leave the other jobs without work. */
-export function startsEarly (file) {
-  return file.startsWith('test/upgrade/')
 }
 
 /**

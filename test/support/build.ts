@@ -19,7 +19,7 @@ export const isMeasured = process.env.NODE_V8_COVERAGE !== undefined
 let built: string | null = null
 
 /**
- * Returns the path of a bundled build of the program, whose nodes start twice as fast as the published ones. Like the
+ * Returns the path of a bundled build of the program, whose nodes start faster than the published ones. Like the
  * installed command, it runs most commands from changewell.mjs. `test/app/package.test.ts` runs the published program.
  */
 export function program (): string {
@@ -78,19 +78,18 @@ export const bundleOptions = { bundle: true, format: 'esm', platform: 'node', ta
 /** Packages with native code, or with files that they read at run time. */
 const separatePackages = ['rocksdb-native', '@node-rs/*', '@fastify/swagger-ui']
 
-/** Three times as large as the rest of the program, so it has a bundle of its own. */
-const kubernetes = '@kubernetes/client-node'
+/** The tests use the same bundle of this module as the published program. */
+const kubernetes = 'lib/kubernetes-client.ts'
 
 /**
- * Code at the start of each file. `moduleUrl` replaces `import.meta.url` in all modules. It is the URL of
- * `plugins/console`, which reads files relative to its source. The worker for schemas is found from there too. CommonJS
- * packages need `require` for the modules of Node.js.
+ * Code at the start of each file. `moduleUrl` replaces `import.meta.url` in all modules. CommonJS packages need
+ * `require` for the modules of Node.js.
  */
 const preludes = {
   cjs: `'use strict'
-const moduleUrl = require('node:url').pathToFileURL(__dirname + '/../plugins/console/index.js').href;`,
+const moduleUrl = require('node:url').pathToFileURL(__dirname + '/program.cjs').href;`,
   esm: `import { createRequire as requireFrom } from 'node:module'
-const moduleUrl = new URL('../plugins/console/index.js', import.meta['url']).href
+const moduleUrl = import.meta['url']
 const require = requireFrom(moduleUrl);`,
 }
 
@@ -123,9 +122,9 @@ function compile (directory: string, source = project): void {
       contents: "export const main = () => import('./main.ts'), loadServer = () => import('./server.ts')",
       resolveDir: join(source, 'app'),
     },
-    external: [...separatePackages, kubernetes],
+    external: isMeasured ? separatePackages : [...separatePackages, `*/${kubernetes}`],
   })
-  if (!isMeasured) cachedBundle('kubernetes.cjs', { entryPoints: [kubernetes], minifyWhitespace: true })
+  execFileSync(process.execPath, ['tools/build-kubernetes-client.js', directory], { cwd: project })
   copyFileSync(join(project, loader), join(directory, 'app/load-bundle.cjs'))
   execFileSync(process.execPath, ['tools/build-command.js', join(directory, 'changewell.mjs')], { cwd: project })
   // changewell.mjs has no source maps for the coverage report.
@@ -141,9 +140,8 @@ function compile (directory: string, source = project): void {
 }
 
 function programFiles (): string[] {
-  const { include } = JSON.parse(readFileSync(join(project, 'tsconfig.build.json'), 'utf8')) as { include: string[] }
-  const settings = ['tsconfig.json', 'tsconfig.build.json', 'package-lock.json', 'tools/build-command.js']
-  return ['test/support/build.ts', loader, ...settings, ...include.flatMap(filesIn)]
+  const { folders, files } = JSON.parse(readFileSync(join(project, 'tools/build-inputs.json'), 'utf8'))
+  return ['test/support/build.ts', loader, ...files, ...folders.flatMap(filesIn)]
 }
 
 function digest (files: readonly string[], variant: string): string {

@@ -11,7 +11,7 @@ const vm = require('node:vm')
 const saveAfterMs = 5000
 
 const loaded = new Map()
-/** Scripts by the path of their missing cache. */
+/** Scripts by the path of their missing or unusable cache. */
 const unsaved = new Map()
 
 /** Returns the exports of a CommonJS bundle in this folder. */
@@ -27,7 +27,7 @@ function run (path) {
   const command = /^[a-z]*/.exec(process.argv[2] ?? '')[0].slice(0, 20)
   const module = { exports: {} }
   const bundle = compile(readFileSync(path, 'latin1'), path, `${cachesOf(path)}-${command}`)
-  bundle(module, module.exports, require, __dirname, importModule)
+  bundle(module, module.exports, requireModule, __dirname, importModule)
   return module.exports
 }
 
@@ -44,7 +44,8 @@ function runCommand () {
 
 /** Returns the start of the paths of all caches for a file. V8 compares only the length of the source with that of the cache. */
 function cachesOf (path) {
-  return join(__dirname, `${basename(path)}-${statSync(path).mtimeMs}-${cachedDataVersionTag()}`)
+  const snapshot = basename(process.execArgv.find((option) => option.startsWith('--snapshot-blob=')) ?? '')
+  return join(__dirname, `${basename(path)}-${statSync(path).mtimeMs}-${cachedDataVersionTag()}${snapshot}`)
 }
 
 /** Returns the value of a function expression. */
@@ -52,7 +53,7 @@ function compile (source, filename, cacheName) {
   const cache = `${cacheName}.cache`
   const cachedData = existsSync(cache) ? readFileSync(cache) : undefined
   const script = new vm.Script(source, { filename, cachedData })
-  if (cachedData === undefined) {
+  if (cachedData === undefined || script.cachedDataRejected) {
     if (unsaved.size === 0) scheduleSave()
     unsaved.set(cache, script)
   }
@@ -68,13 +69,20 @@ function scheduleSave () {
   setTimeout(saveAll, saveAfterMs).unref()
 }
 
+function requireModule (name) {
+  return require(builtName(name))
+}
+
 /** Replaces `import()`, which a cached script cannot use. */
 async function importModule (name) {
-  return name === '@kubernetes/client-node' ? loadBundle('kubernetes.cjs') : await import(name)
+  return await import(builtName(name))
+}
+
+function builtName (name) {
+  return name.endsWith('/lib/kubernetes-client.ts') ? '../lib/kubernetes-client.js' : name
 }
 
 function save (script, cache) {
-  if (existsSync(cache)) return
   try {
     writeFileSync(`${cache}.${process.pid}`, script.createCachedData())
     renameSync(`${cache}.${process.pid}`, cache)

@@ -26,7 +26,7 @@ export function findServer (): Promise<Server> {
 }
 
 /**
- * The library would add 45 MiB of memory to read three files. See
+ * The library would add 20 MiB of memory to read three files. See
  * https://kubernetes.io/docs/tasks/run-application/access-api-from-pod/
  */
 async function serverOfPod (url: string, folder: string): Promise<Server> {
@@ -46,10 +46,7 @@ async function serverOfPod (url: string, folder: string): Promise<Server> {
 }
 
 async function serverOfKubeconfig (): Promise<Server> {
-  const { KubeConfig } = await import('@kubernetes/client-node').catch((error: Error) => {
-    throw new ExplainedError(`cannot load the client for Kubernetes: ${error.message}\n` +
-      'Install it: npm install @kubernetes/client-node@1.4')
-  })
+  const { KubeConfig } = await import('../../../../../lib/kubernetes-client.ts')
   const config = new KubeConfig()
   try {
     config.loadFromDefault()
