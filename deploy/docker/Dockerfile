@@ -5,6 +5,8 @@ COPY package.json package-lock.json .npmrc ./
 RUN npm ci --ignore-scripts
 COPY . .
 RUN npm run prepare && npm prune --omit=dev
+# The package has RocksDB for six platforms.
+RUN find node_modules/rocksdb-native/prebuilds -mindepth 1 -maxdepth 1 ! -name "linux-$(node -p process.arch)" -exec rm -r {} +
 
 FROM node:24-bookworm-slim
 # rocksdb-native needs libatomic, which slim images may lack.
@@ -29,5 +31,5 @@ HEALTHCHECK --interval=10s --timeout=5s --start-period=5m --retries=3 \
     const options = { host: '127.0.0.1', port: health || port || 9000, path: '/livez', rejectUnauthorized: false }; \
     require(cert && !health ? 'https' : 'http').get(options, (response) => process.exit(response.statusCode === 200 ? 0 : 1)) \
       .on('error', () => process.exit(1))"]
-ENTRYPOINT ["node", "/changewell/dist/app/main.js"]
+ENTRYPOINT ["node", "/changewell/dist/app/bin.js"]
 CMD ["serve"]

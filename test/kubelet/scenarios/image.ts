@@ -40,6 +40,7 @@ test('runs as user 10001, and contains only runtime files', async (t) => {
   t.strictSame((await exec('ls', '/changewell')).split('\n'), ['LICENSE', 'dist', 'node_modules', 'package.json'])
   const packages = (await exec('ls', '/changewell/node_modules')).split('\n')
   t.strictSame(packages.filter((name) => ['tap', 'typescript', 'tsx', 'eslint'].includes(name)), [])
+  t.equal(await exec('ls', '/changewell/node_modules/rocksdb-native/prebuilds'), `linux-${process.arch}`)
 })
 
 test('exits with 0 after SIGTERM, and keeps its data', async (t) => {
