@@ -3,13 +3,13 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { buildProject, runWithChildren } from '../children.ts'
+import { isMainVersion, otherVersionHint } from '../main-version.ts'
 import { withDataFolder } from '../suites/setup.ts'
 import { count, type Figures } from './count.ts'
 import { deviationsOf } from './deviations.ts'
 import { operations } from './operations.ts'
 
 const file = new URL('recorded.json', import.meta.url)
-const major = process.versions.node.split('.')[0]!
 
 const usage = `Usage: npm run budget -- [--record] [--dist DIR] [OPERATION...]
 
@@ -46,16 +46,15 @@ await runWithChildren(async () => {
   console.log('The work for one operation:')
   console.table(figures)
 
-  const recorded = JSON.parse(readFileSync(file, 'utf8')) as Record<string, Figures>
+  if (!isMainVersion) {
+    console.log(`Neither compared nor recorded: ${otherVersionHint}`)
+    return 2
+  }
+  const budget = JSON.parse(readFileSync(file, 'utf8')) as Figures
   if (options.record === true) {
-    recorded[major] = { ...recorded[major], ...figures }
+    const recorded = { ...budget, ...figures }
     // One line for each operation.
     writeFileSync(file, JSON.stringify(recorded, null, 2).replace(/\s+("[a-z]+": [\d.]+|(?<=\d\s+)})/g, ' $1') + '\n')
-    return 0
-  }
-  const budget = recorded[major]
-  if (budget === undefined) {
-    console.log(`Not compared: Node.js ${major} has no recorded figures. Add them with: npm run budget -- --record`)
     return 0
   }
   const failures = names

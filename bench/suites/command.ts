@@ -2,6 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { runProgram } from '../children.ts'
 import { costOf } from '../measure/cost.ts'
+import { cpuSeconds as cpuSecondsOf } from '../measure/cpu-time.ts'
 import { describeMachine } from '../measure/machine.ts'
 import { median } from '../measure/quantile.ts'
 import { renderMarkdown, renderTable } from '../report/markdown.ts'
@@ -13,7 +14,7 @@ import { withDataFolder, type SuiteOptions } from './setup.ts'
 /** The system counts CPU time in steps of 10 ms. */
 const startsPerRound = 10
 
-/** Measures the CPU time of `changewell get`, beside Node.js processes that do less. */
+/** Measures the CPU time of `changewell get` and of the start of a node, beside Node.js processes that do less. */
 export function command (options: SuiteOptions): Promise<void> {
   const { dist, quick } = options
   const rounds = quick ? 1 : 7
@@ -41,17 +42,29 @@ export function command (options: SuiteOptions): Promise<void> {
         samplesMs.push(cpuSeconds * 1000 / startsPerRound)
       }
     }
+    const starts = { name: 'a new node, until it has answered a request', samplesMs: await nodeStartsMs(dist, folder, rounds) }
     const emptyMs = median(programs[0]!.samplesMs)
-    const rows = programs.map(({ name, samplesMs }) => (
+    const rows = [...programs, starts].map(({ name, samplesMs }) => (
       [name, shown(median(samplesMs)), times(median(samplesMs) / emptyMs)]))
     await publish('command', renderMarkdown({
-      title: 'The start of the command',
+      title: 'The start of the command and of a node',
       introduction: [
-        `Measured with \`npm run bench -- command\`, over plain HTTP. Each figure is the median of ${rounds} rounds of ${startsPerRound} starts.`,
+        `Measured with \`npm run bench -- command\`, over plain HTTP. Each figure is the median of ${rounds} rounds of ${startsPerRound} commands, or of one node.`,
         renderTable([['', 'CPU time, ms', 'against an empty process'], ...rows]),
       ],
       machine: await describeMachine(folder),
       sections: [],
     }), options)
   })
+}
+
+async function nodeStartsMs (dist: string, folder: string, rounds: number): Promise<number[]> {
+  const samplesMs: number[] = []
+  for (let round = 0; round < rounds; round++) {
+    const node = await startBuiltNode({ dist, dataDir: join(folder, `start-${round}`) })
+    await (await fetch(`http://127.0.0.1:${node.port}/livez`)).text()
+    samplesMs.push(await cpuSecondsOf(node.pid) * 1000)
+    await node.stop()
+  }
+  return samplesMs
 }

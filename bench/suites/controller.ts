@@ -1,4 +1,4 @@
-import { execFileSync, type ChildProcess } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { readFile, writeFile } from 'node:fs/promises'
 import { Agent } from 'node:https'
 import { join, resolve } from 'node:path'
@@ -66,8 +66,7 @@ async function measure (
   await writeFile(tokenFile, tokenIn(await asAdmin('tokens', 'create', 'controller', '--read', 'acme')))
 
   const flags: string[] = ofKind(namespace.chart, 'Deployment')[0]!.spec.template.spec.containers[0].command.slice(1, -1)
-  const node = process.env.NODE_24 ?? process.execPath
-  const child = startChild(node, [...flags, resolve(dist, 'app/main.js'), 'controller'], {
+  const child = startChild(process.execPath, [...flags, resolve(dist, 'app/main.js'), 'controller'], {
     env: { ...access.env, CHANGEWELL_URL: url, CHANGEWELL_TOKEN_FILE: tokenFile },
   })
   let log = ''
@@ -101,7 +100,7 @@ async function measure (
     title: 'The controller for Kubernetes',
     introduction: [
       `Measured with \`npm run bench -- controller\`: ${names.length} Deployments with ${podsEach} pods each. The controller runs on ` +
-        `Node.js ${execFileSync(node, ['--version'], { encoding: 'utf8' }).trim()} with the options of the chart, \`${flags.join(' ')}\`. ` +
+        `Node.js ${process.version} with the options of the chart, \`${flags.join(' ')}\`. ` +
         'The writes go to Kubernetes. They include events, but not the Lease.',
       renderTable([head, ...rows]),
     ],

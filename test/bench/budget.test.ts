@@ -1,16 +1,16 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { test, type Test } from 'tap'
 import type { Figures } from '../../bench/budget/count.ts'
 import type { Costs } from '../../bench/budget/counted-node.ts'
 import { deviationsOf } from '../../bench/budget/deviations.ts'
+import { isMainVersion } from '../../bench/main-version.ts'
 import { project } from '../support/project.ts'
 import { tempDir } from '../support/temp-dir.ts'
 
-const byVersion = JSON.parse(readFileSync(join(project, 'bench/budget/recorded.json'), 'utf8')) as Record<string, Figures>
-const recorded = byVersion[process.versions.node.split('.')[0]!]
-const skip = (!existsSync('/proc/self/io') || recorded === undefined) && 'requires Linux, and a version of Node.js with a budget'
+const recorded = JSON.parse(readFileSync(join(project, 'bench/budget/recorded.json'), 'utf8')) as Figures
+const skip = (!existsSync('/proc/self/io') || !isMainVersion) && 'requires Linux, and the Node.js of .nvmrc'
 
 /** Statements that spend `amount` units of a counter. A slot of an array has 8 bytes. */
 const costs: Record<keyof Costs, string> = {
@@ -22,38 +22,38 @@ const costs: Record<keyof Costs, string> = {
 }
 
 /** A method of the node that each operation calls, and the number of calls. */
-const sites: Record<string, [file: string, type: string, method: string, times: number]> = {
-  get: ['plugins/metrics/request-meter.js', 'RouteMeter', 'add', 1],
-  put: ['plugins/raft/runtime/write-queue.js', 'WriteQueue', 'add', 1],
-  'put-to-100-streams': ['plugins/feed/outlet.js', 'ResponseOutlet', 'write', 100],
-  'put-to-100-websockets': ['plugins/feed/socket-outlet.js', 'SocketOutlet', 'write', 100],
-  report: ['plugins/consumers/reports.js', 'Reports', 'add', 1],
-  'replicated-put': ['plugins/raft/runtime/write-queue.js', 'WriteQueue', 'add', 1],
+const sites: Record<string, [type: string, method: string, times: number]> = {
+  get: ['RouteMeter', 'add', 1],
+  put: ['WriteQueue', 'add', 1],
+  'put-to-100-streams': ['ResponseOutlet', 'write', 100],
+  'put-to-100-websockets': ['SocketOutlet', 'write', 100],
+  report: ['Reports', 'add', 1],
+  'replicated-put': ['WriteQueue', 'add', 1],
 }
 
 /** Returns a build in which the operation costs a tenth more. */
 function plant (t: Test, operation: string, counter: keyof Costs): string {
-  const [file, type, method, times] = sites[operation]!
-  const dist = tempDir(t)
-  mkdirSync(join(dist, 'app'))
-  writeFileSync(join(dist, 'package.json'), '{"type":"module"}')
-  writeFileSync(join(dist, 'app/main.js'), `
-    import { openSync, writeSync } from 'node:fs'
-    import { ${type} } from '${project}dist/${file}'
+  const [type, method, times] = sites[operation]!
+  const copy = tempDir(t)
+  for (const name of ['dist', 'package.json']) cpSync(join(project, name), join(copy, name), { recursive: true })
+  symlinkSync(join(project, 'node_modules'), join(copy, 'node_modules'))
+  const chunks = readdirSync(join(copy, 'dist/chunks')).map((name) => join(copy, 'dist/chunks', name))
+  appendFileSync(chunks.find((path) => readFileSync(path, 'utf8').includes(`var ${type} = class`))!, `{
+    const { openSync, writeSync } = process.getBuiltinModule('fs')
     const nothing = openSync('/dev/null', 'w')
     const original = ${type}.prototype.${method}
     const idle = () => {}
     let garbage
     let thousandths = 0
     ${type}.prototype.${method} = function (a, b, c) {
-      thousandths += ${Math.round(recorded![operation]![counter] / 10 / times * 1000)}
+      thousandths += ${Math.round(recorded[operation]![counter] / 10 / times * 1000)}
       const amount = (thousandths - thousandths % 1000) / 1000
       thousandths %= 1000
       ${costs[counter]}
       return original.call(this, a, b, c)
     }
-    await import('${project}dist/app/main.js')`)
-  return dist
+  }`)
+  return join(copy, 'dist')
 }
 
 const cases = [
