@@ -1,5 +1,6 @@
 /* Entry point of `npm run test:prepare`. Downloads and builds what tests need, unless it is already in `.cache`. */
 import { languages } from '../../clients/contract/languages.ts'
+import { program } from '../support/build.ts'
 import { actuatorJars } from './actuator.ts'
 import { consulPrograms, goFlagd, goLibraries } from './go.ts'
 import { mavenRepository, micronautJars, nimbusJars, springBootJars, springConsulJars } from './maven.ts'
@@ -25,7 +26,8 @@ if (argument !== '' && argument !== 'ecosystem') {
 
 await Promise.all((argument === 'ecosystem' ? ecosystem : [[previousBuild]]).map(prepare))
 
-// Compiles the adapters. Otherwise, several test files would do that at the same time.
+// Compiles the program and the adapters. Otherwise, several test files would do that at the same time.
+program()
 for (const { missing, command } of languages) {
   if (!missing) command({})
 }

@@ -3,7 +3,8 @@ import { once } from 'node:events'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { output, project, tapBundle, testsBundle } from './bundle.js'
-import { environmentOf, v8Options } from './environment.js'
+import { environmentOf } from './environment.js'
+import { tunedNode } from './tuned-node.js'
 import { withSourceLocations } from './source-locations.js'
 import { suiteOf } from './suites.js'
 
@@ -35,7 +36,7 @@ export async function runFile (file, job, { grep, seed, coverage }) {
   if (coverage) env.NODE_V8_COVERAGE = join(output, 'coverage')
   const mode = started++ % filesPerSave === 0 ? 'save' : 'load'
   const scripts = [join(project, 'test/runner/start.cjs'), tapBundle, testsBundle, mode, file]
-  const child = spawn('sh', ['-c', timed, 'sh', process.execPath, ...v8Options, ...scripts], {
+  const child = spawn('sh', ['-c', timed, 'sh', tunedNode(), ...scripts], {
     cwd: project,
     env,
     stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
@@ -91,7 +92,9 @@ function secondsOf (times) {
 function countsOf (results) {
   const line = results.match(/^# \{ total: .*\}$/gm)?.at(-1) ?? ''
   const count = (kind) => Number(new RegExp(`${kind}: (\\d+)`).exec(line)?.[1] ?? 0)
-  return { total: count('total'), pass: count('pass'), fail: count('fail'), skip: count('skip') }
+  // Each test and subtest that has run has an indented plan.
+  const tests = results.match(/^(?: {4})+1\.\.\d+$/gm)?.length ?? 0
+  return { tests, total: count('total'), pass: count('pass'), fail: count('fail'), skip: count('skip') }
 }
 
 /** Ends the processes that a test file has left. Otherwise, they could keep its output open forever. */

@@ -18,12 +18,15 @@ function projectWith (t: Test, tests: Record<string, string>) {
   }
   symlinkSync(join(project, 'node_modules'), join(cwd, 'node_modules'))
   mkdirSync(join(cwd, 'clients'))
+  // Node.js itself, without the script of the outer run.
+  symlinkSync(process.argv0, join(cwd, 'node'))
+  const env = { PATH: `${cwd}:${process.env.PATH}` }
   write('test/runner/suites.js', `export const namedFiles = [], suites = ['quick'], suiteOf = () => 'quick'
-    export const startsEarly = () => false, runsAlone = () => false`)
+    export const runsAlone = () => false`)
   write('test/support/seed.ts', 'export const seed = process.env.TEST_SEED')
   const writeTest = (name: string, code: string) => write(`test/${name}.test.ts`, `import t from 'tap'\n${code}`)
   for (const [name, code] of Object.entries(tests)) writeTest(name, code)
-  const run = (command: string) => spawnSync('sh', ['-c', command], { cwd, env: { PATH: process.env.PATH }, encoding: 'utf8' })
+  const run = (command: string) => spawnSync('sh', ['-c', command], { cwd, env, encoding: 'utf8' })
   return { cwd, writeTest, run }
 }
 
@@ -44,7 +47,7 @@ test('ends with each failure, repeats only those, and keeps their logs', async (
   t.equal(run('node test/run.js --grep a test/wrong.test.ts').status, 0)
   t.equal(run('node test/run.js --grep c test/wrong.test.ts').status, 2, 'no test has this name')
   for (const name of ['wrong', 'killed']) writeTest(name, 't.pass()')
-  t.match(run('node test/run.js --failed').stdout, /^(ok \d\/2 test\/(wrong|killed).*\n){2}2 passed, 0 failed\n$/)
+  t.match(run('node test/run.js --failed').stdout, /^(ok \d\/2 test\/(wrong|killed).*\n){2}2 files.*\n2 passed, 0 failed\n$/)
   t.match(run('node test/run.js --failed').stdout, /^No recorded run has failed/)
   t.match(readFileSync(join(cwd, /^Log: (.*wrong.*)/m.exec(summary)![1]!), 'utf8'), 'not ok 1 - the sum')
   t.match(run('node test/run.js --timings').stdout, /^ +\d+ +\d+ {2}test\/good.test.ts$/m)
@@ -75,6 +78,27 @@ test('refuses a misspelled path beside a valid one, and an invalid seed', async 
   const { run } = projectWith(t, { good: 't.pass()' })
   t.match(run('node test/run.js test/good.test.ts test/god').stderr, 'There are no tests in test/god.')
   t.match(run('node test/run.js --seed x').stderr, 'The seed must be an integer')
+})
+
+test('counts files, tests and assertions', async (t) => {
+  const { run } = projectWith(t, {
+    nested: "t.test('a', async (t) => { t.pass(); await t.test('b', async (t) => { t.pass(); t.pass() }) })",
+    parallel: "t.jobs = 2; t.test('c', async (t) => t.pass()); t.test('d', async (t) => t.pass())",
+  })
+  t.match(run('node test/run.js').stdout, /\n2 files, 4 tests\. Assertions:\n5 passed, 0 failed\n$/)
+})
+
+test('balances shards by the recorded durations, and includes new files', async (t) => {
+  const { cwd, run } = projectWith(t, { a: 't.pass()', b: 't.pass()', c: 't.pass()', new: 't.pass()' })
+  const path = join(cwd, 'test/runner/durations.json')
+  writeFileSync(path, JSON.stringify({ 'test/a.test.ts': 30, 'test/b.test.ts': 900, 'test/c.test.ts': 40, 'test/gone.test.ts': 5 }))
+  const namesOf = (shard: string) => run(`node test/run.js --shard ${shard}`).stdout.match(/\w+(?=\.test\.ts)/g)!.sort()
+  t.strictSame(['1/2', '2/2'].map(namesOf), [['b'], ['a', 'c', 'new']])
+  t.match(run('node test/run.js --record').stdout, 'Recorded 4 files')
+  t.strictSame(Object.keys(JSON.parse(readFileSync(path, 'utf8'))), ['a', 'b', 'c', 'new'].map((name) => `test/${name}.test.ts`))
+  for (const shard of ['0/2', '3/2', '1', '1/2/3', '1/9999', '5/5', '1/2 --failed']) {
+    t.equal(run(`node test/run.js --shard ${shard}`).status, 2, shard)
+  }
 })
 
 const pause = 'await new Promise((resolve) => setTimeout(resolve, 50))'

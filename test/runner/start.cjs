@@ -8,6 +8,9 @@
  */
 const loadScript = require('./load-script.cjs')
 
+// The programs that tests start get the same options as this process.
+process.execPath = process.env.TEST_NODE
+
 // Tap and the tests see the file as the main script.
 const [, tapBundle, testsBundle, mode] = process.argv.splice(1, 4)
 globalThis.tapExports = loadScript(tapBundle, mode === 'save')

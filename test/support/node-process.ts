@@ -35,9 +35,6 @@ export interface NodeProcessOptions {
 
 const linesMax = 200
 
-/** Set by `test/run.js`. */
-const v8Options = process.env.TEST_V8_OPTIONS?.match(/\S+/g) ?? []
-
 /** Starts `changewell serve` as a process and does not wait until it listens. Kills the process when the test ends. */
 export function spawnNode (
   t: Test, environment: Environment = {},
@@ -47,7 +44,7 @@ export function spawnNode (
     ...withoutSettings(process.env), CHANGEWELL_PORT: '0', CHANGEWELL_PEER_PORT: '0', CHANGEWELL_LOG_FORMAT: 'json', ...environment,
   }
   variables.CHANGEWELL_DATA_DIR ??= tempDir(t)
-  const [command = '', ...args] = [...through, process.execPath, ...v8Options, ...nodeArgs, main, 'serve']
+  const [command = '', ...args] = [...through, process.execPath, ...nodeArgs, main, 'serve']
   const child = spawn(command, args, { env: variables, cwd: project, stdio: ['ignore', 'pipe', 'pipe'] })
   const ended = new Promise<{ code: number | null, signal: NodeJS.Signals | null }>((resolve) => {
     child.once('close', (code, signal) => { resolve({ code, signal }) })

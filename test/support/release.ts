@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { buildSync } from 'esbuild'
 import { withoutJdk } from '../../clients/contract/java-classes.ts'
@@ -19,9 +19,9 @@ const hasHistory = spawnSync('git', ['cat-file', '-e', `${firstRollingRelease}^{
 /** The reason to skip tests of earlier releases, or false. With CI=true, these tests fail instead. */
 export const withoutHistory = skipOutsideCi(!hasHistory && 'the Git history is missing (git fetch --unshallow)')
 
-/** Returns the path of the `changewell` program in a built checkout. */
+/** Returns the path of the `changewell` program in a built checkout, as npm would install it. */
 export function programIn (checkout: string): string {
-  return join(checkout, 'dist/app/main.js')
+  return join(checkout, JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8')).bin.changewell)
 }
 
 /**
