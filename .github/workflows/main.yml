@@ -4,13 +4,11 @@ on:
   pull_request:
   push:
     branches: [main]
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 jobs:
-  main:
+  checks:
     uses: ./.github/workflows/checks.yml
-    with:
-      command: .ci/run
-      minutes: 45

@@ -11,9 +11,6 @@ permissions:
 jobs:
   main:
     uses: ./.github/workflows/checks.yml
-    with:
-      command: .ci/run
-      minutes: 45
 
   build:
     runs-on: ubuntu-24.04
