@@ -1,11 +1,9 @@
-import { Ajv, type ErrorObject } from 'ajv'
+import { Ajv, type ErrorObject, type SchemaObject } from 'ajv'
 import { envSchema } from 'env-schema'
-import { Type } from '../lib/schema-type.ts'
 import { originFault, originsOf } from '../plugins/http/cors/origins.ts'
 import { clientSettings, settings, type Config } from './config.ts'
-import { checkVariables, SettingsError, textsOf, type Environment } from './read-settings.ts'
+import { checkVariables, SettingsError, textsOf, type Environment, type Setting } from './read-settings.ts'
 
-const schema = Type.Object(settings)
 const ajv = new Ajv({
   allErrors: true,
   coerceTypes: true,
@@ -34,22 +32,28 @@ export function loadConfig (environment: Environment = process.env): Config {
 }
 
 function validate (environment: Environment): Config {
+  const data = textsOf(settings, environment)
+  const schema = schemaFor(data)
   let config: Config | undefined
   let rejected: string[] = []
   try {
-    config = envSchema<Config>({
-      schema,
-      data: textsOf(settings, environment),
-      env: false,
-      ajv,
-    })
+    config = envSchema<Config>({ schema, data, env: false, ajv })
   } catch (error) {
     const { errors } = error as { errors?: ErrorObject[] }
     if (errors === undefined) throw error
     rejected = errors.map(({ instancePath }) => instancePath.slice(1))
+  } finally {
+    ajv.removeSchema(schema)
   }
   checkVariables(settings, environment, clientSettings, rejected)
   return config!
+}
+
+/** Has rules only for the settings that are set, because compiling all rules would delay the start. */
+function schemaFor (texts: Record<string, string>): SchemaObject {
+  const properties = Object.entries<Setting>(settings)
+    .map(([name, setting]) => [name, name in texts ? setting : { default: setting.default }])
+  return { type: 'object', properties: Object.fromEntries(properties) }
 }
 
 /** Finds listeners with the same address and port. */

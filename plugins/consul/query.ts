@@ -76,7 +76,8 @@ function unsigned (name: string, text: string): bigint {
 /** Parses a duration of the language Go, such as `1m30s`. Returns 0 for a negative duration. */
 function secondsOf (signed: string): number {
   const duration = signed.replace(/^[-+](?=.)/, '')
-  const parts = [...duration.matchAll(/(\d{1,20}(?:\.\d{0,20})?|\.\d{1,20})(ns|us|µs|μs|ms|s|m|h)/gy)]
+  // Both signs for micro are escaped, because one such character would double the memory of the whole bundle.
+  const parts = [...duration.matchAll(/(\d{1,20}(?:\.\d{0,20})?|\.\d{1,20})(ns|us|\u00b5s|\u03bcs|ms|s|m|h)/gy)]
   if (duration !== '0' && parts.map(([part]) => part).join('') !== duration) throw invalidField('wait', 'must be a duration, such as 30s or 5m')
   if (signed.startsWith('-')) return 0
   return parts.reduce((seconds, [, amount, unit]) => seconds + Number(amount) * secondsByUnit[unit!]!, 0)

@@ -15,6 +15,8 @@ export interface ApiResponse extends ReceivedResponse {
   headers: LightMyRequestResponse['headers']
 }
 
+const defaults = loadConfig({})
+
 type Method = NonNullable<InjectOptions['method']>
 
 /** A node in this process. Each request checks the standard headers of the response. */
@@ -93,7 +95,7 @@ export async function buildNode (
   t: Test, overrides: Partial<Config> = {}, logger?: FastifyBaseLogger
 ): Promise<FastifyInstance> {
   const dataDir = overrides.dataDir ?? tempDir(t)
-  const config: Config = { ...loadConfig({}), logLevel: 'silent', logSegmentBytes: 256 * 1024, ...overrides, dataDir }
+  const config: Config = { ...defaults, logLevel: 'silent', logSegmentBytes: 256 * 1024, ...overrides, dataDir }
   const app = await buildServer(config, logger ?? pino({ level: config.logLevel }))
   // `inject` does not stop the timeout of a response. The process would run until then.
   app.addHook('onResponse', async (_request, { raw }) => clearTimeout((raw as { timeoutHandle?: NodeJS.Timeout }).timeoutHandle))
