@@ -92,16 +92,16 @@ function mainAltNameOf (certificate: X509Certificate): string | null {
   return names.find((name) => name.startsWith('URI:spiffe://')) ?? names[0] ?? null
 }
 
-/** Returns the common name, or null if the subject has no common name or several. */
-export function commonNameOf (certificate: X509Certificate): string | null {
-  const { subject = '' } = certificate
-  // The legacy object costs a tenth of a handshake. Only escapes and attributes with several values need it.
-  if (!/[\\+#]/.test(subject)) {
-    const names = subject.split('\n').filter((line) => line.startsWith('CN='))
-    return names.length === 1 && names[0] !== 'CN=' ? names[0]!.slice('CN='.length) : null
-  }
-  const { CN } = certificate.toLegacyObject().subject as { CN?: string | string[] }
-  return typeof CN === 'string' && CN !== '' ? CN : null
+/**
+ * Returns the common name, or null if the subject has no common name or several. `toLegacyObject` would cost a tenth of
+ * a handshake, and can crash the process: see fatal-curve.ts.
+ */
+export function commonNameOf ({ subject = '' }: X509Certificate): string | null {
+  // Within a value, line breaks and plus signs are escaped (RFC 2253, section 2.4).
+  const names = subject.split(/\n| \+ /).filter((attribute) => attribute.startsWith('CN='))
+  if (names.length !== 1 || names[0] === 'CN=') return null
+  return names[0]!.slice('CN='.length).replace(/\\([0-9A-F]{2}|.)/g, (_, escaped: string) => (
+    escaped.length === 1 ? escaped : String.fromCharCode(parseInt(escaped, 16))))
 }
 
 /** Returns the subject alternative names with their types: `DNS:web.example`, `IP Address:127.0.0.1`, `URI:urn:a:b`. */

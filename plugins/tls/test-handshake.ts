@@ -3,6 +3,7 @@ import { duplexPair, type Duplex } from 'node:stream'
 import { connect, createServer, type ConnectionOptions, type SecureContextOptions, type TlsOptions, type TLSSocket } from 'node:tls'
 import type { Bundle, BundleFiles } from './bundle.ts'
 import { chainEnds, pemOf } from './certificates.ts'
+import { findFatalCurve } from './fatal-curve.ts'
 import { opensslReason } from '../../lib/openssl-reason.ts'
 
 /** A handshake in memory takes a few milliseconds. The timeout allows for a very busy machine. */
@@ -14,8 +15,13 @@ const timeoutMs = 10_000
  * client trusts the last certificate of the chain, because the CAs of real clients are unknown.
  */
 export async function testHandshake (
-  { cert, hasSharedCa }: BundleFiles, { chain }: Bundle, context: SecureContextOptions
+  { cert, hasSharedCa }: BundleFiles, { chain, authorities }: Bundle, context: SecureContextOptions
 ): Promise<string[]> {
+  const curve = await findFatalCurve(hasSharedCa ? [...chain, ...authorities] : chain)
+  if (curve !== null) {
+    return [`${cert.setting}: the certificate in ${cert.path} or a CA uses the curve ${curve}, which crashes Node.js ${process.version}; ` +
+      'use P-256, P-384 or RSA instead.']
+  }
   const reason = await (hasSharedCa
     ? failureOf({ ...context, requestCert: true, rejectUnauthorized: true }, context)
     : failureOf(context, { ca: pemOf(chainEnds(withoutExpiredIssuers(chain))), allowPartialTrustChain: true }))

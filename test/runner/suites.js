@@ -68,7 +68,7 @@ const dependent = {
   'test/release': ['script'],
   'test/storage': ['data-directory', 'info-log'],
   'test/support': ['requirements'],
-  'test/tls': ['faults'],
+  'test/tls': ['curves', 'faults'],
   'test/transfer': ['atomic'],
   'test/tree': ['export', 'git-units', 'teams-model'],
 }

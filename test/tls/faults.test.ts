@@ -139,12 +139,10 @@ test('reports certificates that make every handshake fail', async (t) => {
   }
   const p256 = 'ec ec_paramgen_curve:P-256'
   const unusable: Record<string, [Issued, RegExp]> = {
-    'a curve that TLS does not use': [create('ec ec_paramgen_curve:secp256k1'), /no suitable signature algorithm/],
-    'a curve that TLS 1.3 does not use': [create('ec ec_paramgen_curve:brainpoolP256r1'), /no suitable signature algorithm/],
     'a key for signing certificates only': [create(p256, 'keyUsage=critical,keyCertSign'), /unsuitable certificate purpose/],
     'an unknown critical extension': [create(p256, '1.2.3.4.5=critical,ASN1:UTF8String:x'), /unhandled critical extension/],
     'an expired intermediate': [signedBy(authority('Between', { notAfter: days(-0.5) }, ca)), /certificate has expired/],
-    'an intermediate that is not valid yet': [signedBy(authority('Between', { notBefore: days(1) }, ca)), /certificate is not yet valid/],
+    'an intermediate that is not valid yet': [signedBy(authority('Between', { notBefore: days(1) }, ca)), /certificate is not yet valid( or the system clock is incorrect)?/],
     'an intermediate that is not a CA': [signedBy(create(p256, 'basicConstraints=critical,CA:FALSE')), /unsuitable certificate purpose/],
     'an intermediate for client certificates only': [signedBy(authority('Between', { usages: ['clientAuth'] }, ca)), /unsuitable certificate purpose/],
   }
