@@ -54,7 +54,8 @@ class Producer {
 }
 
 t.test('loses and repeats no line when the leader is killed', async (t) => {
-  const cluster = await Cluster.start(t, 3)
+  // An upload would end if the election outlasted these timeouts, as it can on a busy disk.
+  const cluster = await Cluster.start(t, 3, { CHANGEWELL_WRITE_TIMEOUT_SECONDS: '50', CHANGEWELL_LEADER_WAIT_SECONDS: '50' })
   await createCollection(cluster.nodes[0]!)
   const leader = await cluster.leader()
   const others = cluster.nodes.filter((node) => node !== leader)
@@ -74,6 +75,7 @@ t.test('loses and repeats no line when the leader is killed', async (t) => {
   await progress()
   isDone = true
   await running
+  t.equal(forwarded.outcomes.find(({ revision }) => revision === undefined), undefined, 'no line has failed')
   t.equal(forwarded.uploads, 1, 'an upload through another node continues with the new leader')
 
   const feed: Array<{ revision: number, data: unknown }> = []
