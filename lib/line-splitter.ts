@@ -44,3 +44,13 @@ export class LineSplitter {
     else this.#parts.push(part)
   }
 }
+
+/** Reads lines of any length. The `readline` of Node.js 24 would also end a line at U+2028, which JSON can contain. */
+export async function * readLines (chunks: AsyncIterable<Buffer>): AsyncGenerator<string> {
+  const splitter = new LineSplitter(Infinity)
+  for await (const chunk of chunks) {
+    for (const line of splitter.split(chunk)) yield line!.toString()
+  }
+  const last = splitter.end()!
+  if (last.length > 0) yield last.toString()
+}

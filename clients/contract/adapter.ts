@@ -2,6 +2,8 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import type { Test } from 'tap'
+import { LineSplitter } from '../../lib/line-splitter.ts'
+import { escapeLineSeparators } from '../../model/json/raw-json.ts'
 import { project } from '../../test/support/project.ts'
 import type { Language, Network } from './languages.ts'
 import { Replica, type OpenOptions } from './replica.ts'
@@ -34,7 +36,9 @@ export class Adapter {
   private constructor (child: ChildProcess) {
     this.process = child
     this.ended = once(child, 'close')
-    createInterface({ input: child.stdout! }).on('line', (line) => { this.#receive(line) })
+    // `readline` would also split at U+2028 in a value.
+    const splitter = new LineSplitter(Infinity)
+    child.stdout!.on('data', (chunk) => { for (const line of splitter.split(chunk)) this.#receive(String(line)) })
     createInterface({ input: child.stderr! }).on('line', (line) => { this.#log.push(line) })
     // A write can fail after the process has ended. The `close` event then rejects the call.
     child.stdin!.on('error', () => {})
@@ -82,7 +86,7 @@ export class Adapter {
     if (this.#hasEnded) throw this.#error('the adapter has exited')
     const id = ++this.#calls
     const result = new Promise((resolve, reject) => { this.#pending.set(id, { resolve, reject }) })
-    this.process.stdin!.write(`${JSON.stringify({ id, call: name, ...parameters })}\n`)
+    this.process.stdin!.write(escapeLineSeparators(Buffer.from(`${JSON.stringify({ id, call: name, ...parameters })}\n`)))
     const timer = setTimeout(() => {
       this.#pending.get(id)?.reject(this.#error(`the adapter has not answered ${name}`))
     }, callTimeoutMs)

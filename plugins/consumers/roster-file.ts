@@ -1,8 +1,8 @@
 import { createReadStream, createWriteStream } from 'node:fs'
 import { rename, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { pipeline } from 'node:stream/promises'
+import { readLines } from '../../lib/line-splitter.ts'
 import type { Deltas, Rosters, Versions } from './rosters.ts'
 
 /** The time of a node that was heard this shortly before a save advances with the time of the file. */
@@ -38,7 +38,7 @@ export class RosterFile {
     try {
       const { mtimeMs } = await stat(this.#path)
       const lines: Line[] = []
-      for await (const text of createInterface(createReadStream(this.#path))) lines.push(JSON.parse(text) as Line)
+      for await (const text of readLines(createReadStream(this.#path))) lines.push(JSON.parse(text) as Line)
       if (lines.at(-1)!.hasMore || lines.some((line) => line.clusterId !== clusterId)) return false
       const endedAt = Math.min(this.#now() - 1, Math.max(mtimeMs, lines.at(-1)!.now))
       for (const { deltas, now } of lines) {

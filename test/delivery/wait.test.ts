@@ -97,10 +97,10 @@ test('undoes a rejected write, but no write of another client', async (t) => {
 })
 
 /** Restarts a node that has had the consumer `web`. */
-async function restarted (t: Test, change: (dataDir: string) => void = () => {}): Promise<Site> {
+async function restarted (t: Test, change: (dataDir: string) => void = () => {}, name = 'web'): Promise<Site> {
   const dataDir = tempDir(t)
   const earlier = await Site.start(t, { dataDir })
-  await report(earlier, 'web', await earlier.node.revision())
+  await report(earlier, name, await earlier.node.revision())
   await earlier.node.app.close()
   change(dataDir)
   return await Site.start(t, { dataDir })
@@ -116,6 +116,13 @@ test('waits beyond its time for the consumers of a restarted node, and only unti
   await report(site, 'web', await site.node.revision())
   matches(t, await ended, { code: 0, stderr: containing('1 of 1 instance runs with it.') })
   matches(t, await listed(), { restarted: [], incompleteSeconds: 0 })
+})
+
+test('keeps the roster through a restart if a name contains a line separator', async (t) => {
+  const name = 'web\u2028a'
+  const site = await restarted(t, () => {}, name)
+  await report(site, name, await site.node.revision())
+  matches(t, (await site.node.get(`${production}/consumers`)).body, { consumers: [{ name }], incompleteSeconds: 0 })
 })
 
 for (const [fault, change] of Object.entries({
