@@ -31,6 +31,7 @@ export async function openLog (config: Pick<Config, 'logLevel' | 'logFormat'>): 
 function serializeError (error: unknown): unknown {
   const serialized = stdSerializers.err(error as Error)
   if (error instanceof Error) serialized.stack = withSourceLines(serialized.stack)
+  if (error instanceof AggregateError) serialized.aggregateErrors = error.errors.map(serializeError)
   return serialized
 }
 

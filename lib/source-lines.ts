@@ -22,8 +22,8 @@ let ownLines: SourceLines | undefined
 /** Replaces the locations in a stack trace with the source file and the line at which the statement starts. */
 export function withSourceLines (stack: string): string {
   try {
+    const folder = builtFile('').href
     return stack.replace(frames, (frame, start: string, url: string, line: string) => {
-      const folder = builtFile('').href
       if (!url.startsWith(folder)) return frame
       ownLines ??= JSON.parse(readFileSync(builtFile('source-lines.json'), 'utf8')) as SourceLines
       const source = sourceOf(ownLines, { file: url.slice(folder.length), line: Number(line) })

@@ -6,6 +6,7 @@
 import { appendFileSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { build } from 'esbuild'
+import { editedSource } from './edited-source.js'
 import { licensesOf } from './licenses.js'
 
 const [, , folder] = process.argv
@@ -27,7 +28,9 @@ const { metafile } = await build({
   metafile: true,
   logLevel: 'warning',
 })
-appendFileSync(join(folder, 'third-party-licenses.txt'), `\n\n${licensesOf(Object.keys(metafile.inputs))}`)
+// jsonpath-plus contains a copy of these packages.
+const embedded = ['jsep', '@jsep-plugin/assignment', '@jsep-plugin/regex'].map((name) => `node_modules/${name}`)
+appendFileSync(join(folder, 'third-party-licenses.txt'), `\n\n${licensesOf([...Object.keys(metafile.inputs), ...embedded])}`)
 
 /**
  * Node.js warns if code outside node_modules uses `punycode` or `url.parse`. node-fetch needs the former only for an
@@ -37,8 +40,9 @@ appendFileSync(join(folder, 'third-party-licenses.txt'), `\n\n${licensesOf(Objec
  */
 function avoidDeprecations ({ onLoad }) {
   onLoad({ filter: /node-fetch.lib.index\.js$/ }, ({ path }) => ({
-    contents: readFileSync(path, 'utf8')
-      .replace("require('whatwg-url')", "require('url')")
-      .replace('= Url.parse;', '= (text) => new Url.Url().parse(text);'),
+    contents: editedSource(path, {
+      "require('whatwg-url')": "require('url')",
+      '= Url.parse;': '= (text) => new Url.Url().parse(text);',
+    }),
   }))
 }

@@ -9,6 +9,7 @@ import http from 'node:http'
 import { SourceMap } from 'node:module'
 import { dirname, join, relative } from 'node:path'
 import { build } from 'esbuild'
+import { editedSource } from './edited-source.js'
 import { licensesOf } from './licenses.js'
 
 const [, , outdir] = process.argv
@@ -53,7 +54,7 @@ writeFileSync(join(outdir, 'source-lines.json'), JSON.stringify(sourceLinesOf(bu
 function followRequires ({ onLoad }) {
   onLoad({ filter: /[/\\](moment|line-differences)\.ts$/ }, ({ path }) => ({
     loader: 'ts',
-    contents: readFileSync(path, 'utf8').replace('const require = createRequire(import.meta.url)', ''),
+    contents: editedSource(path, { 'const require = createRequire(import.meta.url)': '' }),
   }))
 }
 
@@ -93,13 +94,18 @@ function sourceLinesOf (paths) {
     const map = new SourceMap(payload)
     const indexes = new Map(payload.sources.map((source, at) => [source, table.sources.length + at]))
     table.sources.push(...payload.sources.map((source) => pathFrom('.', join(dirname(path), source))))
-    const entries = readFileSync(path, 'utf8').split('\n').map((text, line) => map.findEntry(line, text.search(/\S|$/)))
+    const entries = readFileSync(path, 'utf8').split('\n').map((text, line) => map.findEntry(line, startOfStatement(text)))
     table.bundles[pathFrom(outdir, path)] = {
       sourceIndexes: entries.map(({ originalSource }) => indexes.get(originalSource) ?? -1),
       lines: entries.map(({ originalLine = -1 }) => originalLine + 1),
     }
   }
   return table
+}
+
+/** @type {(line: string) => number} */
+function startOfStatement (line) {
+  return /^\s*(?:\} )?(?:else )?/.exec(line)[0].length
 }
 
 /** @type {(folder: string, path: string) => string} */

@@ -66,7 +66,7 @@ test('loads each command, and the packages that they require on first use', asyn
 test('logs a stack trace with the files and lines of the sources', async (t) => {
   const fault = `const listen = process.on
     process.on = function (name, listener) {
-      if (name === 'disconnect') setTimeout((error) => { throw error }, 0, new Error('planted'))
+      if (name === 'disconnect') setTimeout((error) => { throw error }, 0, new AggregateError([new Error()], 'planted'))
       return listen.call(this, name, listener)
     }`
   const settings = { ...nodeSettings(t), NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(fault)}` }
@@ -75,7 +75,7 @@ test('logs a stack trace with the files and lines of the sources', async (t) => 
   const file = 'cli/commands/node/serve.ts'
   const line = readFileSync(join(project, file), 'utf8').split("process.once('disconnect'")[0]!.split('\n').length
   t.match(err.stack, containing(`at start (${file}:${line})`))
-  t.notMatch(err.stack, '/dist/')
+  t.notMatch(JSON.stringify(err), '/dist/')
 })
 
 test('has the licenses of the packages that it contains', async (t) => {
