@@ -15,7 +15,6 @@ import { namedFiles, runsAlone, suiteOf, suites } from './runner/suites.js'
 
 /** `freePort` has this many ranges of ports. */
 const jobsMax = 8
-const shardsMax = 256
 const seedLimit = 2 ** 31
 
 const usage = `Usage: node test/run.js [options] [file or folder ...]
@@ -50,6 +49,7 @@ if (!(jobs >= 1)) fail('--jobs must be a positive number.')
 if (values.explore && values.failed) fail('--explore takes a new seed. To repeat its failures, use --seed N --failed.')
 const seed = values.seed ?? (values.explore ? String(randomInt(seedLimit)) : process.env.TEST_SEED)
 if (seed !== undefined && !(/^\d+$/.test(seed) && seed < seedLimit)) fail(`The seed must be an integer from 0 to ${seedLimit - 1}.`)
+if (['list', 'timings', 'record'].filter((name) => values[name]).length > 1) fail('Use only one of --list, --timings and --record.')
 const shard = readShard()
 
 const paths = positionals.map((path) => relative(project, path))
@@ -57,15 +57,15 @@ const results = new Results(seed)
 // `.ci/run` reads the last line.
 if (values.timings) end(`${timingTables(earlierResults())}\n\nCost: ${costOf(earlierResults())}`)
 if (values.record) {
-  const passed = earlierResults().filter(({ isOk }) => isOk)
+  const passed = earlierResults().filter(({ isOk, counts }) => isOk && counts.skip === 0)
   recordDurations(passed)
   end(`Recorded ${counted(passed.length, 'file')} in test/runner/durations.json.`)
 }
 
-const candidates = values.failed
-  ? earlierResults().filter(({ isOk }) => !isOk).map(({ file }) => file)
-  : shardsOf(findTests(), shard.count)[shard.number - 1]
-if (values.failed && candidates.length === 0) end('No recorded run has failed with this seed and this version of Node.js.')
+const selected = values.failed ? earlierResults().filter(({ isOk }) => !isOk).map(({ file }) => file) : findTests()
+if (values.failed && selected.length === 0) end('No recorded run has failed with this seed and this version of Node.js.')
+if (shard.count > Math.max(selected.length, 1)) fail(`Cannot divide ${counted(selected.length, 'file')} into ${shard.count} shards. Use fewer shards.`)
+const candidates = shardsOf(selected, shard.count)[shard.number - 1]
 const needsImports = values.unit || values.explore
 const modules = values.list && !needsImports ? {} : await bundle(candidates, values.coverage === true)
 const files = candidates.filter((file) => (!values.unit || isUnitTest(file)) && (!values.explore || isRandom(file)))
@@ -113,8 +113,7 @@ function readShard () {
   const other = ['failed', 'timings', 'record'].find((name) => values[name])
   if (other !== undefined) fail(`--${other} uses all results of this checkout. Remove --shard.`)
   const [, number, count] = /^([1-9]\d*)\/(\d+)$/.exec(values.shard)?.map(Number) ?? []
-  const isValid = number <= count && count <= shardsMax
-  if (!isValid) fail(`--shard must be I/N, such as 2/3. I is from 1 to N, and N is at most ${shardsMax}.`)
+  if (!(number <= count)) fail('--shard must be I/N, such as 2/3, with I from 1 to N.')
   return { number, count }
 }
 
@@ -169,7 +168,7 @@ function printSummary () {
     for (const failure of failures) console.log(`\n${failure.file}\n${excerptOf(failure)}\nLog: ${relative(project, results.logOf(failure))}`)
     console.log(['\nRepeat one file, or all that have failed:', ...failures.map(({ file }) => file), '--failed'].join(`\n  ${command} `))
   }
-  console.log(`${counted(finished.length, 'file')}, ${counted(total('tests'), 'test')}. Assertions:`)
+  console.log(`${counted(finished.length, 'file')}, ${counted(total('tests'), 'test')}. The next line counts assertions.`)
   console.log(`${total('pass')} passed, ${total('fail')} failed`)
 }
 

@@ -31,7 +31,7 @@ function runWith (t: Test, { failing = 'nothing', cost = recordedCost, minutes =
     command="\${0##*/} $*"
     case $command in *--timings*) echo Cost: ${Math.round(cost / 2)}; exit; esac
     echo "+ $command"
-    case $command in *--slow*) printf '1 skipped:\\n- requires a thing\\n2 files, 3 tests. Assertions:\\n'; esac
+    case $command in *--slow*) printf '1 skipped:\\n- requires a thing\\n2 files, 3 tests. The next line counts assertions.\\n'; esac
     echo '1 passed, 0 failed'
     case $command in *'${failing}'*) exit 3; esac`
   const programs = ['../.ci/install', 'npm', 'actionlint', 'shellcheck', 'node', ...versions.map((version) => `node-${version}`)]
@@ -57,7 +57,7 @@ test('warns only if the tests cost more, or the run is near its limit', async (t
 
 test('ends with the skipped tests, and the numbers of files, tests and assertions', async (t) => {
   const { stdout } = runWith(t, {})
-  t.match(stdout, /\nSkipped: requires a thing\n[^]*\n2 files, 3 tests\. Assertions:\n8 passed, 0 failed\n$/)
+  t.match(stdout, /\nSkipped: requires a thing\n[^]*\n2 files, 3 tests\. The next line counts assertions.\n8 passed, 0 failed\n$/)
 })
 
 test('refuses wrong arguments before it installs anything', async (t) => {

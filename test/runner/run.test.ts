@@ -85,7 +85,7 @@ test('counts files, tests and assertions', async (t) => {
     nested: "t.test('a', async (t) => { t.pass(); await t.test('b', async (t) => { t.pass(); t.pass() }) })",
     parallel: "t.jobs = 2; t.test('c', async (t) => t.pass()); t.test('d', async (t) => t.pass())",
   })
-  t.match(run('node test/run.js').stdout, /\n2 files, 4 tests\. Assertions:\n5 passed, 0 failed\n$/)
+  t.match(run('node test/run.js').stdout, /\n2 files, 4 tests\. The next line counts assertions.\n5 passed, 0 failed\n$/)
 })
 
 test('balances shards by the recorded durations, and includes new files', async (t) => {
