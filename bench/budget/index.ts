@@ -13,7 +13,7 @@ const file = new URL('recorded.json', import.meta.url)
 
 const usage = `Usage: npm run budget -- [--record] [--dist DIR] [OPERATION...]
 
-  --record    write the figures to recorded.json to bench/budget/recorded.json
+  --record    write the figures to bench/budget/recorded.json
   --dist DIR  count another build
   OPERATION   ${Object.keys(operations).join(', ')}`
 
