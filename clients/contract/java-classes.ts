@@ -17,7 +17,8 @@ export function javaClasspath (): string {
   return classes
 }
 
-const version = /^javac (\d+)/.exec(spawnSync('javac', ['-version'], { encoding: 'utf8' }).stdout ?? '')?.[1]
+// Unlike `-version`, this option starts no JVM.
+const version = /full version "(\d+)/.exec(spawnSync('javac', ['-J-fullversion'], { encoding: 'utf8' }).stderr ?? '')?.[1]
 
 /** The reason why this machine cannot compile Java code, or false if there is none. */
 export const withoutJdk = skipOutsideCi(!(Number(version) >= 17) && 'requires JDK 17 or later (Debian package: default-jdk-headless)')
