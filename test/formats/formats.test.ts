@@ -24,6 +24,8 @@ const directory = fileURLToPath(new URL('.', import.meta.url))
 const examples = readdirSync(directory).filter((name) => /^\d/.test(name))
 const formatOf = (example: string): string => example.split('-')[0]!
 
+const adapters = new Map(languages.flatMap((each) => each.missing ? [] : [[each, Adapter.start(t, each)]]))
+
 function unpack (t: Test, path: string): string {
   const target = tempDir(t)
   execFileSync('tar', ['-xzf', path, '-C', target])
@@ -97,7 +99,7 @@ for (const example of examples) {
   const replicas = readdirSync(pathOf('')).filter((name) => name.startsWith('replica-'))
   for (const language of replicas.length === 0 ? [] : languages) {
     t.test(`${language.name}: opens the replica files of ${example} without a node`, { skip: language.missing }, async (t) => {
-      const adapter = Adapter.start(t, language)
+      const adapter = adapters.get(language)!
       const urls = [`http://127.0.0.1:${await freePort()}`]
       for (const name of replicas) {
         const replica = await adapter.open(t, { urls, tenant: 'acme', folder: unpack(t, pathOf(name)) })
