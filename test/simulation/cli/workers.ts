@@ -1,10 +1,14 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { fileURLToPath } from 'node:url'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { buildSync } from 'esbuild'
+import { buildOnce, bundleOptions } from '../../support/build.ts'
+import { project } from '../../support/project.ts'
 import type { Result } from '../simulation.ts'
 import type { Task } from './worker.ts'
 
-const workerFile = fileURLToPath(new URL('worker.ts', import.meta.url))
+let workerFile: string | undefined
 
 interface Search {
   from: number
@@ -19,7 +23,8 @@ export class Workers {
   readonly #processes: ChildProcess[]
 
   constructor (jobs: number) {
-    this.#processes = Array.from({ length: jobs }, () => fork(workerFile, { execArgv: ['--import=tsx'] }))
+    const file = workerFile ??= bundleWorker()
+    this.#processes = Array.from({ length: jobs }, () => fork(file, { execArgv: ['--enable-source-maps'] }))
   }
 
   /**
@@ -46,6 +51,21 @@ export class Workers {
   stop (): void {
     for (const worker of this.#processes) worker.kill()
   }
+}
+
+/** Returns the path of the bundled worker, which starts several times faster than its sources. */
+function bundleWorker (): string {
+  const { text } = buildSync({
+    ...bundleOptions,
+    absWorkingDir: project,
+    entryPoints: ['test/simulation/cli/worker.ts'],
+    packages: 'external',
+    sourcemap: 'inline',
+    sourceRoot: join(project, '/'),
+    sourcesContent: false,
+    write: false,
+  }).outputFiles[0]!
+  return join(buildOnce([], (directory) => writeFileSync(join(directory, 'worker.mjs'), text), text), 'worker.mjs')
 }
 
 async function runTask (worker: ChildProcess, task: Task): Promise<Result> {
