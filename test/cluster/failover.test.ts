@@ -5,34 +5,46 @@ import { Cluster } from '../support/cluster/cluster.ts'
 import { matches } from '../support/matches.ts'
 import { waitFor } from '../support/wait-for.ts'
 
-t.test('serves requests on every node and loses no write when the leader is killed', async (t) => {
-  const cluster = await Cluster.start(t, 3)
-  await createCollection(cluster.nodes[0]!)
-  for (const node of cluster.nodes) {
-    const { status, body } = await node.set('k', node.name)
-    t.match(String(status), /^20[01]$/, JSON.stringify(body))
-    for (const other of cluster.nodes) {
-      const read = await other.get('/tenants/t/collections/c/keys/k')
-      matches(t, read.body, { data: node.name, revision: body.revision }, `${other.name} has the value from ${node.name}`)
-    }
-  }
-
-  const clients = Clients.start(cluster, 4)
-  for (let round = 0; round < 3; round++) {
-    await clients.waitForWrites(20)
-    const leader = await cluster.leader()
-    await leader.kill()
-    await clients.waitForWrites(20)
-    await leader.start()
-  }
+await t.test('forwards the request id and the trace context to the leader', async (t) => {
+  const cluster = await Cluster.start(t, 3, { CHANGEWELL_LOG_LEVEL: 'debug' })
+  const leader = await cluster.leader()
+  await createCollection(leader)
+  const clients = Clients.start(cluster, 2)
+  const [follower] = await cluster.followers()
+  const traceparent = '00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01'
+  const { status, headers } = await follower!.put('k', 1, { 'x-request-id': 'order-66', traceparent })
+  t.match(String(status), /^20[01]$/)
+  t.equal(headers.get('x-request-id'), 'order-66')
+  let line: Record<string, unknown> = {}
+  await waitFor(() => {
+    const found = leader.process.lines.find((text) => text.includes('order-66'))
+    if (found !== undefined) line = JSON.parse(found) as Record<string, unknown>
+    return found !== undefined
+  }, 'the log line of the leader')
+  matches(t, line, { requestId: 'order-66', traceparent, from: follower!.id, msg: 'received forwarded proposal' })
   await clients.waitForWrites(20)
-  await cluster.settled()
+  await clients.stopAndCheck(t)
+})
+
+/** The other tests share this cluster. Each one ends when all nodes run and have the same data. */
+const cluster = await Cluster.start(t, 3)
+await createCollection(cluster.nodes[0]!)
+
+t.test('a local read waits until the node has reached the requested revision', async (t) => {
+  const [a, b] = cluster.nodes as [typeof cluster.nodes[0], typeof cluster.nodes[0]]
+  const clients = Clients.start(cluster, 2)
+  for (let n = 0; n < 20; n++) {
+    const { body } = await a.set('k', n)
+    const revision = String(body.revision)
+    const read = await b.get('/tenants/t/collections/c/keys/k?consistency=local', { 'changewell-min-revision': revision })
+    matches(t, read, { status: 200, body: { data: n } })
+  }
+  const { body } = await b.get('/tenants/t/collections/c/keys/k', { 'changewell-min-revision': '999999' })
+  matches(t, body, { code: 'REVISION_TIMEOUT', status: 504, wanted: 999999 })
   await clients.stopAndCheck(t)
 })
 
 t.test('without a majority, a cluster rejects writes but serves local reads, and later recovers', async (t) => {
-  const cluster = await Cluster.start(t, 3)
-  await createCollection(cluster.nodes[0]!)
   await cluster.nodes[0]!.set('k', 'before')
   const [left, ...others] = cluster.nodes as [typeof cluster.nodes[0], ...typeof cluster.nodes]
   await waitFor(async () => (await left.get('/tenants/t/collections/c/keys/k?consistency=local')).status === 200, 'the write')
@@ -68,39 +80,25 @@ t.test('without a majority, a cluster rejects writes but serves local reads, and
   await clients.stopAndCheck(t)
 })
 
-t.test('a local read waits until the node has reached the requested revision', async (t) => {
-  const cluster = await Cluster.start(t, 3)
-  await createCollection(cluster.nodes[0]!)
-  const [a, b] = cluster.nodes as [typeof cluster.nodes[0], typeof cluster.nodes[0]]
-  const clients = Clients.start(cluster, 2)
-  for (let n = 0; n < 20; n++) {
-    const { body } = await a.set('k', n)
-    const revision = String(body.revision)
-    const read = await b.get('/tenants/t/collections/c/keys/k?consistency=local', { 'changewell-min-revision': revision })
-    matches(t, read, { status: 200, body: { data: n } })
+t.test('serves requests on every node and loses no write when the leader is killed', async (t) => {
+  for (const node of cluster.nodes) {
+    const { status, body } = await node.set('k', node.name)
+    t.match(String(status), /^20[01]$/, JSON.stringify(body))
+    for (const other of cluster.nodes) {
+      const read = await other.get('/tenants/t/collections/c/keys/k')
+      matches(t, read.body, { data: node.name, revision: body.revision }, `${other.name} has the value from ${node.name}`)
+    }
   }
-  const { body } = await b.get('/tenants/t/collections/c/keys/k', { 'changewell-min-revision': '999999' })
-  matches(t, body, { code: 'REVISION_TIMEOUT', status: 504, wanted: 999999 })
-  await clients.stopAndCheck(t)
-})
 
-t.test('forwards the request id and the trace context to the leader', async (t) => {
-  const cluster = await Cluster.start(t, 3, { CHANGEWELL_LOG_LEVEL: 'debug' })
-  const leader = await cluster.leader()
-  await createCollection(leader)
-  const clients = Clients.start(cluster, 2)
-  const [follower] = await cluster.followers()
-  const traceparent = '00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01'
-  const { status, headers } = await follower!.put('k', 1, { 'x-request-id': 'order-66', traceparent })
-  t.match(String(status), /^20[01]$/)
-  t.equal(headers.get('x-request-id'), 'order-66')
-  let line: Record<string, unknown> = {}
-  await waitFor(() => {
-    const found = leader.process.lines.find((text) => text.includes('order-66'))
-    if (found !== undefined) line = JSON.parse(found) as Record<string, unknown>
-    return found !== undefined
-  }, 'the log line of the leader')
-  matches(t, line, { requestId: 'order-66', traceparent, from: follower!.id, msg: 'received forwarded proposal' })
+  const clients = Clients.start(cluster, 4)
+  for (let round = 0; round < 3; round++) {
+    await clients.waitForWrites(20)
+    const leader = await cluster.leader()
+    await leader.kill()
+    await clients.waitForWrites(20)
+    await leader.start()
+  }
   await clients.waitForWrites(20)
+  await cluster.settled()
   await clients.stopAndCheck(t)
 })

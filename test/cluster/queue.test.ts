@@ -16,9 +16,11 @@ async function queueOf (node: ClusterNode): Promise<QueueView> {
   return (await node.get('/queue')).body as unknown as QueueView
 }
 
+/** Each test restarts the nodes that it kills. Only the last one removes a member. */
+const cluster = await Cluster.start(t, 3)
+await createCollection(cluster.nodes[0]!)
+
 t.test('queues writes while there is no leader, keeps them during a restart, and sends them later', async (t) => {
-  const cluster = await Cluster.start(t, 3)
-  await createCollection(cluster.nodes[0]!)
   const [left, ...others] = cluster.nodes as [ClusterNode, ...ClusterNode[]]
   await cluster.checksum()
   for (const node of others) await node.kill()
@@ -51,8 +53,6 @@ t.test('queues writes while there is no leader, keeps them during a restart, and
 })
 
 t.test('applies each queued write exactly once, even if leaders are killed', async (t) => {
-  const cluster = await Cluster.start(t, 3)
-  await createCollection(cluster.nodes[0]!)
   const queued: { data: string, receipt: string }[] = []
   for (let round = 0; round < 3; round++) {
     const leader = await cluster.leader()
@@ -80,10 +80,9 @@ t.test('applies each queued write exactly once, even if leaders are killed', asy
 })
 
 t.test('a removed node keeps its queued writes and rejects new writes', async (t) => {
-  const cluster = await Cluster.start(t, 3)
-  await createCollection(cluster.nodes[0]!)
   const leader = await cluster.leader()
   const removed = (await cluster.followers())[0]!
+  await waitFor(async () => (await queueOf(removed)).writes === 0, 'the queue to be empty')
   cluster.isolate(removed)
   await waitFor(async () => (await removed.view()).leader === null, 'the node to lose the leader')
   const { body } = await removed.call('PUT', `${key}?ack=queue`, { data: 'stranded' })
