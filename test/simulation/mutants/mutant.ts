@@ -1,5 +1,5 @@
 import { symlink } from 'node:fs/promises'
-import { join, relative } from 'node:path'
+import { basename, join, relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { build, type Plugin } from 'esbuild'
 import { bundleOptions } from '../../support/build.ts'
@@ -27,7 +27,9 @@ export async function plant (
   edits: readonly SourceEdit[], folder: string, modules = ['test/simulation/environment/code-under-test.ts']
 ): Promise<void> {
   const sources = editedSources(edits)
-  const setup: Plugin['setup'] = ({ onLoad }) => onLoad({ filter: /\.ts$/ }, ({ path }) => {
+  // Each file that matches costs a call from the process of esbuild.
+  const filter = new RegExp(`(${edits.map(({ file }) => basename(file)).join('|')})$`)
+  const setup: Plugin['setup'] = ({ onLoad }) => onLoad({ filter }, ({ path }) => {
     const contents = sources.get(relative(project, path))
     return contents === undefined ? undefined : { contents, loader: 'ts' }
   })
