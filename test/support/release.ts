@@ -1,10 +1,10 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { buildSync } from 'esbuild'
 import { withoutJdk } from '../../clients/contract/java-classes.ts'
 import type { Language } from '../../clients/contract/languages.ts'
-import { bundleOptions } from './build.ts'
+import { buildOnce, bundleOptions } from './build.ts'
 import { project } from './project.ts'
 import { skipOutsideCi } from './requirements.ts'
 
@@ -27,7 +27,7 @@ export function programIn (checkout: string): string {
 /**
  * Returns the client libraries of a checkout, each with the contract adapter of this checkout.
  *
- * @param output an empty directory for the compiled files
+ * @param output an empty directory for the adapter of Node.js
  */
 export function clientsIn (checkout: string, output: string): Language[] {
   const node = (): string[] => {
@@ -39,9 +39,11 @@ export function clientsIn (checkout: string, output: string): Language[] {
     const sources = ['main/java/io', 'test/java/io/changewell/client/contract'].flatMap((folder) => {
       const path = join(checkout, 'clients/java/src', folder)
       return readdirSync(path, { recursive: true, encoding: 'utf8' }).map((name) => join(path, name))
+    }).filter((path) => path.endsWith('.java'))
+    const classes = buildOnce(sources.map((path) => relative(project, path)), (directory) => {
+      execFileSync('javac', ['--release', '17', '-d', directory, ...sources], { stdio: 'pipe' })
     })
-    execFileSync('javac', ['-d', output, ...sources.filter((path) => path.endsWith('.java'))], { stdio: 'pipe' })
-    return ['java', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', output, 'io.changewell.client.contract.Adapter']
+    return ['java', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', classes, 'io.changewell.client.contract.Adapter']
   }
   return [{ name: 'Node', command: node, missing: false }, { name: 'Java', command: java, missing: withoutJdk }]
 }
