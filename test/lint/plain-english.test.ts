@@ -1,22 +1,18 @@
-import { spawnSync } from 'node:child_process'
-import { join } from 'node:path'
+import { ESLint } from 'eslint'
 import { test } from 'tap'
 import { project } from '../support/project.ts'
 
+const eslint = new ESLint({ cwd: project })
+
 /** Lints a text as the content of this file, and returns the reported phrases with their lines. */
-function phrasesIn (file: string, text: string): string[] {
-  const eslint = join(project, 'node_modules/eslint/bin/eslint.js')
-  const { stdout, stderr } = spawnSync(process.execPath, [eslint, '--stdin', '--stdin-filename', file, '--format', 'json'], {
-    cwd: project, input: text, encoding: 'utf8',
-  })
-  if (stdout === '') throw new Error(stderr)
-  const [{ messages }] = JSON.parse(stdout) as [{ messages: { ruleId: string, line: number, message: string }[] }]
-  return messages.filter(({ ruleId }) => ruleId === 'changewell/plain-english')
+async function phrasesIn (filePath: string, text: string): Promise<string[]> {
+  const [result] = await eslint.lintText(text, { filePath })
+  return result!.messages.filter(({ ruleId }) => ruleId === 'changewell/plain-english')
     .map(({ line, message }) => `${line}: ${/"(.*?)"/.exec(message)![1]!}`)
 }
 
 test('reports unclear wording in comments and strings', async (t) => {
-  t.strictSame(phrasesIn('app/example.ts', `
+  t.strictSame(await phrasesIn('app/example.ts', `
 // The write fails. What happens on a timeout?
 // The leader
 // shall retry.
@@ -27,7 +23,7 @@ const nobody = 'nobody'
 })
 
 test('reports unclear wording in Markdown, but not in code', async (t) => {
-  t.strictSame(phrasesIn('docs/example.md', `# Title
+  t.strictSame(await phrasesIn('docs/example.md', `# Title
 
 | a |
 | - |
