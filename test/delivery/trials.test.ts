@@ -21,7 +21,7 @@ const config = 'acme/production/config'
 
 /** Prints its value, and fails if the value starts with `bad`, or while the file `broken` has the value. */
 const service = ['--', 'sh', '-c', `echo "$A"; case "$A" in bad*) exit 7;; esac
-  until grep -qsx "$A" "$HOME/broken"; do sleep 0.1; done; exit 9`]
+  until test -e "$HOME/broken" && grep -qsx "$A" "$HOME/broken"; do sleep 0.1; done; exit 9`]
 
 /** Starts a node with the value `old`, and a command that has confirmed it. */
 async function start (t: Test, words: (site: Site) => string[]): Promise<{ site: Site, command: RunningCommand }> {
@@ -33,10 +33,11 @@ async function start (t: Test, words: (site: Site) => string[]): Promise<{ site:
 }
 
 /** Returns the id of the rollout. By default, it stays in its first stage until the test ends it. */
-async function roll (site: Site, value: unknown, { stages = '5%:1h', collection = config } = {}): Promise<number> {
-  const { code, stdout, stderr } = await site.run(['put', collection, 'A', JSON.stringify(value), '--stages', stages])
-  if (code !== 0) throw new Error(stderr)
-  return Number(stdout)
+async function roll (site: Site, data: string, { seconds = 3600, collection = 'config' } = {}): Promise<number> {
+  const changes = [{ tenant: 'acme/production', collection, key: 'A', data }]
+  const { status, text, body } = await site.node.post('/imports', { changes, stages: [{ ring: '5%', seconds }] })
+  if (status !== 202) throw new Error(text)
+  return body.id
 }
 
 async function decide (site: Site, id: number, decision: 'abort' | 'finish'): Promise<void> {
@@ -100,7 +101,7 @@ t.test('fails no request behind a balancer during a good change to three instanc
     }
   })()
 
-  const id = await roll(site, 'new', { stages: '5%:2s' })
+  const id = await roll(site, 'new', { seconds: 2 })
   matches(t, await site.run(['rollouts', 'wait', String(id), '--timeout', '60s']), { code: 0 })
   matches(t, await site.run(['put', config, 'A', '"new"', '--wait', '30s', '--min-consumers', '3']), { code: 0 })
   await waitFor(() => read(site, 'log').match(/up/g)?.length === 3, 'three restarts')
@@ -118,7 +119,7 @@ t.test('gives a value that crashes the program to one of three instances, and ab
   const commands = [1, 2, 3].map(() => site.start(['run', config, ...service]))
   const areCurrent = async (): Promise<boolean> => (await site.consumers()).filter(({ state }) => state === 'current').length === 3
   await waitFor(areCurrent, 'three instances')
-  await assertAborts(t, site, await roll(site, 'bad', { stages: '5%:2s' }), 'sh failed with the new values (exit code 7)')
+  await assertAborts(t, site, await roll(site, 'bad', { seconds: 2 }), 'sh failed with the new values (exit code 7)')
   await waitFor(areCurrent, 'the return of the canary')
   t.strictSame((await Promise.all(commands.map((each) => stop(each)))).sort(), ['old\n', 'old\n', 'old\nbad\nold\n'])
   t.strictSame(stored(site, '"bad"'), [])
@@ -204,7 +205,7 @@ t.test('does not restart for a trial of another collection', async (t) => {
   await site.node.post(`${production}/collections`, { name: 'other' })
   site.start(['run', 'acme/production/other', '--name', 'other', '--', 'sleep', '600'])
   await waitFor(async () => (await site.consumers()).filter(({ state }) => state === 'current').length === 2, 'both programs')
-  const id = await roll(site, 'tried', { stages: '5%:1s', collection: 'acme/production/other' })
+  const id = await roll(site, 'tried', { seconds: 1, collection: 'other' })
   matches(t, await site.run(['rollouts', 'wait', String(id), '--timeout', '60s']), { code: 0 })
   await stop(command)
   t.strictSame(command.output, { stdout: 'old\n', stderr: '' })
@@ -216,7 +217,10 @@ t.test('opens the sealed value of a trial', async (t) => {
     writeFileSync(join(folder, 'key'), JSON.stringify(recipient.privateKey))
     return ['run', config, '--unseal', join(folder, 'key'), ...service]
   })
-  await confirmed(site, await roll(site, JSON.parse(await seal('"hunter2"', { collection: 'config', key: 'A' }, [recipient]))))
+  const sealed = await seal('"hunter2"', { collection: 'config', key: 'A' }, [recipient])
+  const { code, stdout, stderr } = await site.run(['put', config, 'A', sealed, '--stages', '5%:1h'])
+  t.equal(code, 0, stderr)
+  await confirmed(site, Number(stdout))
   t.equal(await stop(command), 'old\nhunter2\n')
   t.strictSame([stored(site, 'hunter2'), stored(site, '$sealed')], [[], []])
 })
@@ -225,7 +229,7 @@ t.test('gets only the last write with a signal, because the program would fetch 
   const words = ['run', config, '--instance', 'web-1', '--signal', 'HUP', '--confirm-signal', '--',
     'sh', '-c', 'trap "echo HUP" HUP; echo $A; while :; do sleep 600 & wait; done']
   const { site, command } = await start(t, () => words)
-  const id = await roll(site, 'new', { stages: '5%:1s' })
+  const id = await roll(site, 'new', { seconds: 1 })
   const { code, stderr } = await site.run(['rollouts', 'wait', String(id), '--timeout', '60s'])
   t.equal(code, 0)
   t.match(stderr, /the stage 5% was skipped/)
