@@ -54,11 +54,17 @@ test('reports a node that still has a removed token in its file', async (t) => {
   const status = () => run(t, ['status', '--url', first.url])
   const before = await status()
   t.equal(before.code, 0, before.stdout + before.stderr)
+  const versions = async (): Promise<number> => {
+    const nodes = (await first.get('/cluster/health')).body.nodes as Node[]
+    return new Set(nodes.map(({ authFiles }) => authFiles?.CHANGEWELL_AUTH_TOKENS)).size
+  }
   own.write('tokens', `${tokenOf('ops')} ops\n`)
+  await waitFor(async () => await versions() === 2, 'the first reload')
   await waitFor(async () => (await status()).code === 1, 'the problem')
   const { stdout } = await status()
   t.match(stdout, /files for CHANGEWELL_AUTH_TOKENS: version \w{8} on node-\d; version \w{8} on node-\d\./)
   other.write('tokens', `# Saved on Windows\r\n${tokenOf('ops')} ops\r\n`)
+  await waitFor(async () => await versions() === 1, 'the second reload')
   await waitFor(async () => (await status()).code === 0, 'equal files')
 })
 
