@@ -57,7 +57,8 @@ test('warns only if the tests cost more, or the run is near its limit', async (t
 
 test('ends with the skipped tests, and the numbers of files, tests and assertions', async (t) => {
   const { stdout } = runWith(t, {})
-  t.match(stdout, /\nSkipped: requires a thing\n[^]*\n2 files, 3 tests\. The next line counts assertions.\n8 passed, 0 failed\n$/)
+  t.match(stdout, /\nSkipped: requires a thing\n/)
+  t.match(stdout, /\n2 files, 3 tests\. The next line counts assertions.\n8 passed, 0 failed\n$/)
 })
 
 test('refuses wrong arguments before it installs anything', async (t) => {

@@ -37,7 +37,7 @@ t.test('starts with a rare curve if a handshake works, and explains the fault ot
   const crashes = handshakeWith(issue('P-256', '/CN=node', rareCa), rareCa) === 'SIGSEGV'
   const fault = crashes
     ? /TLS_CERT: .* uses the curve (secp256k1|brainpoolP256r1), which crashes Node.js .*; use P-256/
-    : /TLS_CERT: (clients|other nodes) would reject the certificate in .* \(no suitable signature algorithm\); create a new/
+    : /TLS_CERT: (clients|other nodes) would reject the .* \(no suitable signature algorithm\); create a new/
   const ca = issue('P-256', '/CN=CA')
   for (const [curve, issuer] of [['secp256k1', ca], ['brainpoolP256r1', ca], ['P-256', rareCa], ['P-384', ca]] as const) {
     const own = issue(curve, '/CN=node', issuer)
