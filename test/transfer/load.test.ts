@@ -8,6 +8,7 @@ import { planApply } from '../../cli/transfer/apply.ts'
 import { sendWrite } from '../../cli/writes/send-write.ts'
 import type { Item } from '../../cli/api/item.ts'
 import { run, runWithInput, start } from '../app/command.ts'
+import { program } from '../support/build.ts'
 import { matches } from '../support/matches.ts'
 import { keysPath, startNode, startNodeWithCollection, type TestNode } from '../support/node.ts'
 import { tempDir } from '../support/temp-dir.ts'
@@ -105,8 +106,10 @@ test('needs little memory for many keys', async (t) => {
   const node = await startNode(t)
   const path = await writeLines(t, entries(100_000, 'x'.repeat(3000)))
   const report = 'process.on("exit",()=>process.stderr.write(String(process.resourceUsage().maxRSS)))'
-  const { code, stdout, stderr } = await run(t, ['load', path, '--dry-run', '--url', node.url],
-    { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(report)}` })
+  // Node.js itself, without the large heap that the test runner configures.
+  const { code, stdout, stderr } = await start(t, ['load', path, '--dry-run', '--url', node.url], {}, {
+    program: [process.argv0, `--import=data:text/javascript,${encodeURIComponent(report)}`, program()], cwd: tempDir(t),
+  }).ended
   matches(t, { code, stdout }, { code: 0, stdout: /\n100000 to add, 0 to change, 0 to delete, 0 unchanged\n$/ })
   t.ok(Number(stderr) < 220 * 1024, `${stderr} KiB for a file of 300 MB`)
 })
