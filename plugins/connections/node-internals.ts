@@ -1,12 +1,18 @@
 /* All uses of undocumented parts of Node.js. A node serves without each of them: see docs/internals/pacing.md. */
 import { createServer, IncomingMessage, ServerResponse } from 'node:http'
 import { Socket, type Server, type SocketConstructorOpts } from 'node:net'
+import { constants } from 'node:os'
 import { Duplex, PassThrough } from 'node:stream'
 import { Server as TlsServer, TLSSocket, type SecureContext } from 'node:tls'
 
 interface PrivateSocket extends Socket {
   parser?: { incoming?: IncomingMessage | null } | null
-  _handle?: { readStart?: () => void, readStop?: () => void, useUserBuffer?: (buffer: Buffer) => void } | null
+  _handle?: {
+    getpeername?: (address: object) => number
+    readStart?: () => void
+    readStop?: () => void
+    useUserBuffer?: (buffer: Buffer) => void
+  } | null
   _httpMessage?: ServerResponse | null
   _parent?: Socket | null
 }
@@ -23,6 +29,7 @@ const tlsProbes = {
   'TLS handshakes without session tickets': () => Boolean((new TlsServer(noRoots) as PrivateTlsServer)._sharedCreds),
   'pacing of running TLS handshakes': () => probeTls(canSetReading),
   'logging of addresses after failed TLS handshakes': () => probeTls((socket) => socket._parent instanceof Socket),
+  'detection of reset HTTP/2 connections': () => probeTls((socket) => socket._handle?.getpeername !== undefined),
 }
 
 /** For each feature, a test of the parts that it needs. The tests use no network. */
@@ -212,4 +219,9 @@ export function interceptClosing (server: Server, schedule: (close: () => void) 
   }
   // With TLS, a connection that still waits for its handshake has only the TCP socket.
   for (const event of ['connection', 'secureConnection']) server.on(event, (socket) => Object.assign(socket, methods))
+}
+
+/** Asks the system whether a connection has ended. `remoteAddress` asks only once. False if Node.js cannot tell. */
+export function hasLostPeer (socket: PrivateSocket): boolean {
+  return socket._handle?.getpeername?.({}) === -constants.errno.ENOTCONN
 }

@@ -30,7 +30,7 @@ if (part === 'tlsConnectionListener') {
       return emit.call(this, event, ...values)
     },
   })
-} else if (part.startsWith('read') || part === 'useUserBuffer') {
+} else if (['getpeername', 'readStart', 'readStop', 'useUserBuffer'].includes(part)) {
   const socket = new TLSSocket(new Socket())
   for (const handle of [socket._handle, socket._handle._parent]) hide(Object.getPrototypeOf(handle), part)
   socket.destroy()

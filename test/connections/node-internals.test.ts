@@ -26,6 +26,7 @@ const features = {
   tlsConnectionListener: 'ordering of TLS handshakes',
   readStart: 'pacing of running TLS handshakes',
   readStop: 'pacing of running TLS handshakes',
+  getpeername: 'detection of reset HTTP/2 connections',
   _parent: 'logging of addresses after failed TLS handshakes',
   _httpMessage: 'responses to malformed requests on used connections',
 }

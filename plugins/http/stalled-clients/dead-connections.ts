@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { SocketAddress, type Server, type Socket } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { repeat } from '../../../lib/periodic.ts'
+import { hasLostPeer } from '../../connections/node-internals.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
@@ -42,6 +43,10 @@ export function closeDeadConnections (app: FastifyInstance): void {
   async function check (): Promise<void> {
     if (sockets.size === 0 || performance.now() - checkedAt < sockets.size * pauseMsPerConnection) return
     checkedAt = performance.now()
+    // If a write meets a reset, an HTTP/2 session of Node.js 24 can stop reading without an error.
+    if (app.config.http2) {
+      for (const socket of sockets) if (hasLostPeer(socket)) socket.destroy()
+    }
     const tables = await Promise.all(['tcp', 'tcp6'].map((name) => readFile(`/proc/self/net/${name}`, 'latin1').catch(() => '')))
     const dead = new Set(tables.flatMap(unacknowledged))
     if (dead.size === 0) return
