@@ -13,7 +13,8 @@ test('sets the effective values as variables, and passes on arguments and the ex
   await site.write({ PORT: 80, TEXT: 'default' }, 'acme')
   await site.write({ TEXT: '$(date) "a"\nb', 'db.pool': { size: 2 } })
   const script = 'const { PORT, TEXT, OWN } = process.env; console.log(JSON.stringify([PORT, TEXT, process.env["db.pool"], OWN, process.argv[1]])); process.exit(7)'
-  const { code, stdout } = await site.run(['run', config, '--', process.execPath, '-e', script, '--', '--url'], { OWN: 'kept', PORT: '1' })
+  // In tests, `execPath` is a shell script, which would drop the variable with a dot.
+  const { code, stdout } = await site.run(['run', config, '--', process.argv0, '-e', script, '--', '--url'], { OWN: 'kept', PORT: '1' })
   t.strictSame([code, JSON.parse(stdout)], [7, ['80', '$(date) "a"\nb', '{"size":2}', 'kept', '--url']])
   const service = { CHANGEWELL_SERVICE_HOST: '127.0.0.1', CHANGEWELL_SERVICE_PORT: '9000', CHANGEWELL_PORT: 'tcp://127.0.0.1:9000' }
   const printed = await site.run(['run', config, '--once', '--', process.execPath, '-p', 'JSON.stringify(process.env)'], service)

@@ -46,7 +46,7 @@ test('names only existing error codes', async (t) => {
     'CONSUL_HTTP_ADDR', 'CWQUEUE', 'F_FULLFSYNC', 'O_DSYNC', 'SIGTERM', 'SIGHUP', 'SIGKILL',
     // Codes of OpenSSL and Node.js.
     'CERT_HAS_EXPIRED', 'INVALID_PURPOSE', 'UNABLE_TO_GET_ISSUER_CERT_LOCALLY', 'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
-    'NODE_EXTRA_CA_CERTS', 'NO_COLOR', 'NODE_OPTIONS', 'LD_PRELOAD', 'PYTHONPATH', 'XDG_CACHE_HOME',
+    'NODE_COMPILE_CACHE', 'NODE_EXTRA_CA_CERTS', 'NO_COLOR', 'NODE_OPTIONS', 'LD_PRELOAD', 'PYTHONPATH', 'XDG_CACHE_HOME',
     // Names the folder of etcd's transcripts for the tests.
     'RAFT_CONFORMANCE',
     // Selects the transport in the contract of the libraries.

@@ -8,7 +8,7 @@
  */
 const loadScript = require('./load-script.cjs')
 
-// The programs that tests start get the same options as this process.
+// The programs that tests start get the same options as this process. `process.argv0` is Node.js itself.
 process.execPath = process.env.TEST_NODE
 
 // Tap and the tests see the file as the main script.
