@@ -195,7 +195,8 @@ async function startRollout (leader: BenchServer, tenant: string, stage: object)
 }
 
 async function untilBaking (leader: BenchServer, id: number): Promise<void> {
-  const deadline = performance.now() + 60_000
+  // The first canary alone takes a minute.
+  const deadline = performance.now() + 300_000
   for (;;) {
     const { state, reason, stages } = await call<ProposalSummary>(leader, 'GET', `/proposals/${id}`)
     if (state === 'running' && stages![0]!.state === 'baking') return
