@@ -53,3 +53,7 @@ export function roleAdvice (mayPropose: boolean): string {
     ? 'It can propose the change to a second person: add --propose to the command, or send "propose":true to POST /imports.'
     : 'An administrator can grant the role with a token, a rule or the policy file (CHANGEWELL_AUTH_POLICY).'
 }
+
+export function checkName (hook: string, plugin: string | undefined): string {
+  return plugin === undefined ? `Validation hook ${quoted(hook)}` : `Check ${quoted(hook)} of plugin ${quoted(plugin)}`
+}

@@ -4,7 +4,7 @@ import { describeRole } from '../plugins/auth/rights/rights.ts'
 import { referenceTo } from '../plugins/http/references.ts'
 import type { ErrorTable } from '../plugins/http/problems/render.ts'
 import {
-  howToFollowUp, inheritOrCreate, partNamed, quoted, receiptLocation, retryAfter, roleAdvice, sentence,
+checkName,   howToFollowUp, inheritOrCreate, partNamed, quoted, receiptLocation, retryAfter, roleAdvice, sentence,
   unnamedCertificate,
 } from './error-words.ts'
 import { proposalErrors } from './proposal-errors.ts'
@@ -605,8 +605,8 @@ export const errors: ErrorTable = {
   WRITE_REJECTED: {
     status: 422,
     title: 'Write rejected by a validation hook',
-    detail: ({ hook, reason }) => `Validation hook ${quoted(hook)} rejected the write: ${sentence(reason)} Nothing was written. ` +
-      'GET /cluster/settings lists the hooks.',
+    detail: ({ hook, plugin, reason }) => `${checkName(hook, plugin)} rejected the write: ${sentence(reason)} Nothing was written.` +
+      (plugin === undefined ? ' GET /cluster/settings lists the hooks.' : ''),
     example: { hook: 'naming', reason: 'keys must be lower case' },
   },
   SHARE_EXCEEDED: {
@@ -675,8 +675,8 @@ export const errors: ErrorTable = {
   HOOK_FAILED: {
     status: 503,
     title: 'Validation hook failed',
-    detail: ({ hook, reason }) => `Validation hook ${quoted(hook)} failed: ${sentence(reason)} Nothing was written. Retry shortly. If ` +
-      'the error persists, an administrator must fix the hook or its settings.',
+    detail: ({ hook, plugin, reason }) => `${checkName(hook, plugin)} failed: ${sentence(reason)} Nothing was written. Retry shortly. If ` +
+      `the error persists, an administrator must fix ${plugin === undefined ? 'the hook or its settings' : 'the plugin'}.`,
     headers: () => retryAfter(1),
     example: { hook: 'naming', reason: 'no response within 2000 ms' },
   },

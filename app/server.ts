@@ -39,6 +39,7 @@ import fairness from '../plugins/fairness/index.ts'
 import storage from '../plugins/storage/index.ts'
 import tls, { Tls } from '../plugins/tls/index.ts'
 import webhooks from '../plugins/webhooks/index.ts'
+import writeChecks from '../plugins/write-checks/index.ts'
 import writes from '../plugins/writes/index.ts'
 import { kubernetesApiServer, type Config } from './config.ts'
 import { explainedErrors } from './errors-page.ts'
@@ -100,6 +101,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     // The stages of a write
     await app.register(queue)
     await app.register(schemas)
+    await app.register(writeChecks)
     await app.register(webhooks)
     await app.register(locks)
     await app.register(writes)

@@ -129,7 +129,7 @@ export interface Problems {
   SCHEMA_VIOLATED: Violations & { existing?: true }
   /** `existingSeconds` is the limit that the check of the stored values for a new schema has reached. */
   SCHEMA_TOO_SLOW: { from: string, collection: string, pattern: string, existingSeconds?: number }
-  WRITE_REJECTED: { hook: string, reason: string }
+  WRITE_REJECTED: { hook: string, reason: string, plugin?: string }
   // Proposals and rollouts
   PROPOSAL_NOT_FOUND: { id: number }
   /** The roles of the caller are sufficient, but another rule forbids the request. */
@@ -170,7 +170,7 @@ export interface Problems {
   TOO_MUCH_UNCOMMITTED: { limitBytes: number }
   TOO_MANY_WAITERS: { limit: number }
   LOCK_TIMEOUT: { waitSeconds: number }
-  HOOK_FAILED: { hook: string, reason: string }
+  HOOK_FAILED: { hook: string, reason: string, plugin?: string }
   SCHEMA_CHECKS_BUSY: { waitSeconds: number }
   QUEUE_FULL: { setting: string, limit: number }
   WRITE_TIMEOUT: { timeoutSeconds: number, receipt?: string }

@@ -6,7 +6,6 @@ import type { ReviewNote } from '../../model/review-note.ts'
 import type { WriteDraft } from '../../model/types.ts'
 import { assertNoLateValue } from '../../storage/plan/late-values.ts'
 import { boundValuesOf } from '../schemas/bindings.ts'
-import { inputFor } from '../webhooks/payload.ts'
 import { memoryOf } from '../writes/memory-of.ts'
 
 export interface Check {
@@ -19,22 +18,22 @@ export interface Check {
 
 /** Returns the checks that the write of a proposal would have to pass now. Call this after a read barrier. */
 export function checksOf (app: FastifyInstance, request: FastifyRequest, write: WriteDraft): Check[] {
-  const { config, database, schemas, webhooks } = app
+  const { config, database, schemas, writeChecks } = app
   const deadline = performance.now() + (config.requestTimeoutSeconds + config.writeTimeoutSeconds) * 1000
   const isWanted = (): boolean => !request.socket.destroyed && performance.now() < deadline
   const bound = write.skipsSchemas === true ? [] : boundValuesOf(database.catalog, write)
-  const hooks = database.settings.webhooks.filter((hook) => inputFor(hook, write, database.catalog) !== null)
+  const hooks = writeChecks.namesFor(write)
   return [{
     type: 'schemas',
     names: [...new Set(bound.map(({ collection }) => collection))],
     run: () => schemas.dryRun(write, { isWanted }),
   }, {
     type: 'hooks',
-    names: hooks.map(({ name }) => name),
+    names: hooks,
     run () {
       // A slow hook must not delay reads.
       if (hooks.length > 0) request.yieldTurn?.(memoryOf(write))
-      return webhooks.dryRun(write, request.id, { proposed: true })
+      return writeChecks.dryRun(write, request.id, { proposed: true })
     },
   }, {
     type: 'data',

@@ -279,7 +279,10 @@ const finalCodes = [
 ]
 
 function isFinalRefusal (error: unknown): error is Problem {
-  return error instanceof Problem && finalCodes.includes(error.code)
+  if (!(error instanceof Problem)) return false
+  // A plugin that throws for one write would otherwise block all later writes in the queue.
+  const isPluginFault = error.code === 'HOOK_FAILED' && 'plugin' in error.params
+  return isPluginFault || finalCodes.includes(error.code)
 }
 
 function reasonOf (error: Error): string {

@@ -3,25 +3,22 @@ import { request as httpsRequest } from 'node:https'
 import { withDeadline } from '../../discovery/deadline.ts'
 import { serialLookupWithoutTimeout } from '../../discovery/names.ts'
 import type { Webhook } from '../../model/types.ts'
-
-/** `passed`: the hook returned status 200. `rejected`: another status. `failed`: the hook did not respond. */
-export type HookAnswer =
-  { result: 'passed' } |
-  { result: 'rejected', reason: string } |
-  { result: 'failed', reason: string }
+import { shortReason, type CheckAnswer, type WriteCheck } from '../write-checks/write-check.ts'
 
 /** Maximum number of bytes to read from the response of a hook. */
 const responseBytesMax = 8 * 1024
 
-const reasonLengthMax = 500
+/** Equal hooks give equal checks, so a write is not checked again after a change of other settings. */
+export function checkOf (hook: Webhook): WriteCheck {
+  return { ...hook, ask: callHook }
+}
 
 /**
  * Calls a validation hook. Never throws. Every status except 200 rejects the write. This includes redirects, because
  * following them would send the data to another service.
  */
-export async function callHook (
-  { url, headers, timeoutMs }: Pick<Webhook, 'url' | 'headers' | 'timeoutMs'>, body: Buffer, signal: AbortSignal
-): Promise<HookAnswer> {
+async function callHook (this: Webhook, body: Buffer, signal: AbortSignal): Promise<CheckAnswer> {
+  const { url, headers, timeoutMs } = this
   try {
     return await withDeadline(timeoutMs, signal, (combined) => requestAnswer(url, headers, body, combined))
   } catch (error) {
@@ -31,7 +28,7 @@ export async function callHook (
   }
 }
 
-async function requestAnswer (url: string, headers: Webhook['headers'], body: Buffer, signal: AbortSignal): Promise<HookAnswer> {
+async function requestAnswer (url: string, headers: Webhook['headers'], body: Buffer, signal: AbortSignal): Promise<CheckAnswer> {
   const { request, response } = await post(url, headers, body, signal)
   const status = response.statusCode!
   try {
@@ -91,8 +88,7 @@ function reasonOf (text: string): string {
     const member = parsed.reason ?? parsed.detail
     if (typeof member === 'string') reason = member
   } catch {}
-  // eslint-disable-next-line no-control-regex
-  return reason.replace(/[\u0000-\u001f\u007f]+/g, ' ').trim().slice(0, reasonLengthMax)
+  return shortReason(reason)
 }
 
 function describeStatus (status: number): string {

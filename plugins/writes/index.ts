@@ -121,7 +121,9 @@ async function writes (app: FastifyInstance): Promise<void> {
 export default fp(writes, {
   name: 'writes',
   fastify: '5.x',
-  dependencies: ['storage', 'raft', 'queue', 'auth', 'trace', 'schemas', 'webhooks', 'fairness'],
+  dependencies: [
+    'storage', 'raft', 'queue', 'auth', 'trace', 'schemas', 'write-checks', 'fairness',
+  ],
 })
 
 function ackOf ({ query }: FastifyRequest): Ack {

@@ -46,9 +46,9 @@ function trySchemas (
 }
 
 function tryHooks (
-  app: FastifyInstance, request: FastifyRequest, draft: WriteDraft, write: WriteRequest
+  { writeChecks }: FastifyInstance, request: FastifyRequest, draft: WriteDraft, write: WriteRequest
 ): Promise<unknown> {
   // A slow hook must not delay reads.
-  if (app.database.settings.webhooks.length > 0) request.yieldTurn?.(memoryOf(write))
-  return app.webhooks.dryRun(draft, request.id, write.isProposed === true ? { proposed: true } : {})
+  if (writeChecks.namesFor(draft).length > 0) request.yieldTurn?.(memoryOf(write))
+  return writeChecks.dryRun(draft, request.id, write.isProposed === true ? { proposed: true } : {})
 }

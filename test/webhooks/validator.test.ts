@@ -1,5 +1,6 @@
 import { test } from 'tap'
-import { HookValidator, type HookValidatorOptions } from '../../plugins/webhooks/validator.ts'
+import { WriteValidator, type WriteValidatorOptions } from '../../plugins/write-checks/validator.ts'
+import { checkOf } from '../../plugins/webhooks/call.ts'
 import { Catalog } from '../../storage/rows/catalog.ts'
 import type { Problem } from '../../model/problem.ts'
 import type { Webhook } from '../../model/types.ts'
@@ -7,10 +8,15 @@ import { waitFor } from '../support/wait-for.ts'
 import { refuse, startHook } from './hook.ts'
 
 /** Creates a validator that records the result of each write. */
-function build (hooks: () => readonly Webhook[], catchUp: HookValidatorOptions['catchUp']) {
+function build (hooks: () => readonly Webhook[], catchUp: WriteValidatorOptions['catchUp']) {
   const catalog = new Catalog()
-  const validator = new HookValidator({
-    hooks, catalog: () => catalog, catchUp, hasOutcome: async () => false, bytesMax: 1000, ownerOf: () => '',
+  const validator = new WriteValidator({
+    checks: () => hooks().map(checkOf),
+    catalog: () => catalog,
+    catchUp,
+    hasOutcome: async () => false,
+    bytesMax: 1000,
+    ownerOf: () => '',
   })
   const events: string[] = []
   const validate = (requestId: string): void => {

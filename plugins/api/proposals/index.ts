@@ -153,5 +153,5 @@ export default fp(proposalRoutes, {
   name: 'api/proposals',
   fastify: '5.x',
   encapsulate: true,
-  dependencies: ['storage', 'raft', 'auth', 'consumers', 'trials', 'fairness', 'schemas', 'webhooks', 'writes', 'trace', 'problems'],
+  dependencies: ['storage', 'raft', 'auth', 'consumers', 'trials', 'fairness', 'schemas', 'write-checks', 'writes', 'trace', 'problems'],
 })
