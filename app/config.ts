@@ -93,6 +93,9 @@ const schemas = {
     default: 'raw', description: 'Discovery provider: raw (uses CHANGEWELL_PEERS or CHANGEWELL_JOIN), kubernetes, an installed package, or the path of a module',
   }),
   discoveryOptions: text({ default: '', isJson: true, description: 'Options for a discovery package or module (JSON object)' }),
+  plugins: text({
+    default: '', allowsWhiteSpace: true, description: 'Plugins to load, separated by commas: installed packages, or paths of modules that start with ./ or /',
+  }),
   kubernetesNamespace: text({ default: '', description: 'Namespace of the pods. Defaults to the namespace of this pod.' }),
   kubernetesSelector: text({
     default: 'app.kubernetes.io/name=changewell',
@@ -302,6 +305,11 @@ function userDirectory (base: string | undefined, inHome: string, { HOME, USERPR
   if (base !== undefined && isAbsolute(base)) return join(base, 'changewell')
   const home = HOME ?? USERPROFILE ?? ''
   return isAbsolute(home) ? join(home, inHome, 'changewell') : null
+}
+
+/** Returns the variables for a node that has its own process. */
+export function processEnvironment (): Environment {
+  return process.env
 }
 
 /** Returns the URL of the API server of Kubernetes, or null outside of a pod. */

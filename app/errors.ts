@@ -879,6 +879,12 @@ export const errors: ErrorTable = {
     headers: () => retryAfter(10),
     example: { reason: 'no space left on device' },
   },
+  PLUGIN_ERROR: {
+    status: 500,
+    title: 'Error from a plugin',
+    detail: ({ plugin, status, reason }) => `Plugin ${quoted(plugin)} ended the request with status ${status}: ${sentence(reason)}`,
+    example: { plugin: 'owner', status: 500, reason: 'an unexpected error occurred' },
+  },
   INTERNAL: {
     status: 500,
     title: 'Internal error',

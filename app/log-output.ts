@@ -7,6 +7,9 @@ const waitingBytesMax = 1024 * 1024
 /** Interval for retrying a failed write. */
 const retryMs = 100
 
+/** The descriptor of the terminal, which all nodes of a process share. */
+let terminal: number | undefined
+
 /**
  * Opens standard output so that writing never blocks the node. If the reader of a pipe hangs or the disk of a log file
  * is full, the text waits in memory.
@@ -42,7 +45,8 @@ export function openLogOutput (onDropped: (lines: number) => void): DestinationS
 function nonBlockingDescriptor (): number {
   if (!process.stdout.isTTY) return process.stdout.fd
   try {
-    return openSync('/dev/stdout', constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY)
+    terminal ??= openSync('/dev/stdout', constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY)
+    return terminal
   } catch {
     return process.stdout.fd
   }

@@ -9,6 +9,9 @@ import consul from '../plugins/consul/index.ts'
 import consumers from '../plugins/consumers/index.ts'
 import discovery from '../plugins/discovery/index.ts'
 import expiry from '../plugins/expiry/index.ts'
+import { importPlugins } from '../plugins/extensions/import-plugins.ts'
+import extensions from '../plugins/extensions/index.ts'
+import extensionState from '../plugins/extensions/state.ts'
 import feed from '../plugins/feed/index.ts'
 import minRevision from '../plugins/feed/min-revision.ts'
 import feedHealth from '../plugins/feed/health/index.ts'
@@ -16,15 +19,15 @@ import moves from '../plugins/feed/moves/index.ts'
 import caching from '../plugins/http/caching.ts'
 import cors from '../plugins/http/cors/index.ts'
 import fastPath from '../plugins/http/fast-path/index.ts'
-import json from '../plugins/http/json/index.ts'
+import json, { useStrictJson } from '../plugins/http/json/index.ts'
 import listeners from '../plugins/http/listeners.ts'
 import overload from '../plugins/http/overload.ts'
-import problems from '../plugins/http/problems/index.ts'
+import problems, { useProblems } from '../plugins/http/problems/index.ts'
 import readiness from '../plugins/http/readiness.ts'
 import shutdown from '../plugins/http/shutdown.ts'
 import stalledClients from '../plugins/http/stalled-clients/index.ts'
 import trace from '../plugins/http/trace.ts'
-import validation from '../plugins/http/validation/index.ts'
+import validation, { useStrictSchemas } from '../plugins/http/validation/index.ts'
 import locks from '../plugins/locks/index.ts'
 import metrics from '../plugins/metrics/index.ts'
 import nodeMetrics from '../plugins/metrics/node-metrics.ts'
@@ -41,11 +44,18 @@ import tls, { Tls } from '../plugins/tls/index.ts'
 import webhooks from '../plugins/webhooks/index.ts'
 import writeChecks from '../plugins/write-checks/index.ts'
 import writes from '../plugins/writes/index.ts'
-import { kubernetesApiServer, type Config } from './config.ts'
+import { kubernetesApiServer, processEnvironment, type Config } from './config.ts'
 import { explainedErrors } from './errors-page.ts'
 import { errors } from './errors.ts'
 import { createHttpServer, requestIds } from './http-server.ts'
+import type { Environment } from './read-settings.ts'
 import { version } from './version.ts'
+
+/** The parts that a program passes to a node in its own process. */
+interface Embedding {
+  env?: Environment
+  plugins?: readonly unknown[]
+}
 
 /**
  * Builds a node as a Fastify instance. Opens the data directory, but does not listen.
@@ -53,19 +63,24 @@ import { version } from './version.ts'
  * A plugin names another plugin in its `dependencies` if it uses its decorators, runs its hooks after it, or closes
  * before it. A plugin starts to send in its `onReady` hook, which runs when all plugins are registered.
  */
-export async function buildServer (config: Config, logger: FastifyBaseLogger): Promise<FastifyInstance> {
+export async function buildServer (
+  config: Config, logger: FastifyBaseLogger, { env = processEnvironment(), plugins = [] }: Embedding = {}
+): Promise<FastifyInstance> {
+  const userPlugins = await importPlugins(config.plugins, plugins)
   await assertNotRestoring(config.dataDir)
   await assertNotRecovering(config.dataDir)
   // A node that joins a cluster can start even if its data was lost. It then joins with a new id.
   if (config.join === '' && config.discovery === 'raw') await assertDataPresent(config.dataDir)
   const podIssuer = config.authServiceAccounts
-    ? await PodIssuer.open(kubernetesApiServer(), config.kubernetesServiceAccountDir)
+    ? await PodIssuer.open(kubernetesApiServer(env), config.kubernetesServiceAccountDir)
     : null
   const security = await Tls.open(config, logger)
   const nextRequestId = requestIds()
   const app = createHttpServer(config, logger, security, nextRequestId)
   app.decorate('config', config)
   try {
+    await app.register(extensionState, { plugins: userPlugins })
+
     // HTTP basics
     await app.register(trace)
     await app.register(caching)
@@ -84,7 +99,7 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     await app.register(storage)
     await app.register(auth)
     await app.register(overload)
-    await app.register(discovery)
+    await app.register(discovery, { kubernetesServer: kubernetesApiServer(env) })
     await app.register(raft)
     await app.register(retention)
     await app.register(replicatedAccess)
@@ -109,10 +124,9 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     await app.register(trials)
     await app.register(rollouts)
 
-    // API
-    await app.register(api, { version, errors: explainedErrors() })
-    await app.register(consul, { prefix: '/v1' })
-    await app.register(consoleRoutes, { version })
+    // The hooks of the users' plugins apply to the routes of the node.
+    await app.register(extensions, { env })
+    await app.register(routes)
     await app.register(listeners)
   } catch (error) {
     // Releases the lock on the data directory.
@@ -120,4 +134,14 @@ export async function buildServer (config: Config, logger: FastifyBaseLogger): P
     throw error
   }
   return app
+}
+
+/** The routes of the node have stricter rules than those of Fastify, which apply to the routes of users' plugins. */
+async function routes (app: FastifyInstance): Promise<void> {
+  useProblems(app, errors)
+  useStrictSchemas(app)
+  useStrictJson(app)
+  await app.register(api, { version, errors: explainedErrors() })
+  await app.register(consul, { prefix: '/v1' })
+  await app.register(consoleRoutes, { version })
 }

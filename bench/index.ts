@@ -10,6 +10,7 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   expiry: async () => (await import('./suites/expiry.ts')).expiry,
   schemas: async () => (await import('./suites/schemas.ts')).schemas,
   identity: async () => (await import('./suites/identity.ts')).identity,
+  plugins: async () => (await import('./suites/plugins.ts')).plugins,
   lifecycle: async () => (await import('./suites/lifecycle.ts')).lifecycle,
   clients: async () => (await import('./suites/clients.ts')).clients,
   production: async () => (await import('./suites/production.ts')).production,

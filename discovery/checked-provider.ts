@@ -11,7 +11,7 @@ const closeTimeoutMs = 5000
 
 /** The valid results of each method: a description for error messages, and a function that checks a result. */
 const expectations = {
-  open: { expected: 'an object with name, decidesAlone and the methods of a provider', isValid: isProvider },
+  open: { expected: 'an object with the method candidates', isValid: (result: unknown) => Object(result) === result },
   claim: { expected: '{ forms: true }, or { forms: false, clusterId, reason } with 16 hex digits or null as the id', isValid: isClaim },
   candidates: { expected: 'a list of { peerAddress, id, source } with host:port as the address, and 16 hex digits or null as the id', isValid: isCandidates },
   resolve: { expected: 'host:port or null', isValid: (result: unknown) => result === null || isAddress(result) },
@@ -28,7 +28,12 @@ const expectations = {
  * @throws DiscoveryError
  */
 export async function openChecked (name: string, open: () => Promise<Provider>): Promise<Provider> {
-  return checkedProvider(await checkedCall(`${name} (CHANGEWELL_DISCOVERY)`, 'open', neverAborted(), callTimeoutMs, open))
+  const label = `${name} (CHANGEWELL_DISCOVERY)`
+  const provider = await checkedCall(label, 'open', neverAborted(), callTimeoutMs, open)
+  const missing = missingMembers(provider)
+  if (missing.length === 0) return checkedProvider(provider)
+  throw new DiscoveryError('DISCOVERY_SETTINGS', `discovery provider ${label} lacks ${missing.join(', ')}. A provider ` +
+    'that only lists addresses needs just candidates(), and has no claim(). See docs/operating/discovery.md.')
 }
 
 /**
@@ -93,13 +98,14 @@ function neverAborted (): AbortSignal {
   return new AbortController().signal
 }
 
-type Unknown<Type> = Partial<Record<keyof Type, unknown>>
-
-function isProvider (result: unknown): boolean {
-  const provider = (result ?? {}) as Unknown<Provider>
-  const { name, decidesAlone, claim, candidates, resolve, watch, publish, advertise, close, isGone = close } = provider
-  return isText(name) && isBoolean(decidesAlone) &&
-    [claim, candidates, resolve, isGone, watch, publish, advertise, close].every((method) => typeof method === 'function')
+function missingMembers (provider: Provider): string[] {
+  const methods: Array<keyof Provider> = ['claim', 'candidates', 'resolve', 'watch', 'publish', 'advertise', 'close']
+  if (provider.isGone !== undefined) methods.push('isGone')
+  return [
+    ...isText(provider.name) ? [] : ['name (a text)'],
+    ...isBoolean(provider.decidesAlone) ? [] : ['decidesAlone (true or false)'],
+    ...methods.filter((method) => typeof provider[method] !== 'function').map((method) => `${method}()`),
+  ]
 }
 
 function isClaim (result: unknown): boolean {

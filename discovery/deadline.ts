@@ -36,3 +36,10 @@ export async function untilAborted<Result> (work: Promise<Result>, signal: Abort
     signal.removeEventListener('abort', abort)
   }
 }
+
+/** Resolves to the result of `work`, or rejects after a timeout. The work itself continues. */
+export function within<Result> (
+  ms: number, work: Promise<Result>, signal = new AbortController().signal
+): Promise<Result> {
+  return withDeadline(ms, signal, (limited) => untilAborted(work, limited))
+}

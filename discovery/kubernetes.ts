@@ -25,8 +25,8 @@ export interface KubernetesSettings {
   pod: string
   /** Directory with the files `token`, `ca.crt` and `namespace`. */
   serviceAccountDir: string
-  /** URL of the API server (https://host:port). Default: the address in the environment variables of the pod. */
-  server?: string
+  /** URL of the API server (https://host:port). Null outside of a pod. */
+  server?: string | null
   /** Interval for listing all pods, in addition to the watch. */
   listSeconds?: number
 }

@@ -50,13 +50,8 @@ export default async function openRaw (
       signal.throwIfAborted()
     },
 
-    async advertise ({ peer, api, members }: Listening, signal): Promise<Advertised> {
-      const { host, reason } = await ownHost(peer.host, await peerHosts(members, signal), setting)
-      return {
-        peerAddress: joinAddress(host, peer.port),
-        apiAddress: joinAddress(isWildcard(api.host) ? host : api.host, api.port),
-        reason,
-      }
+    async advertise (listening, signal) {
+      return await ownAddresses(listening, await peerHosts(listening.members, signal), setting)
     },
 
     async close () {},
@@ -91,6 +86,23 @@ export default async function openRaw (
       const reason = `cannot determine the address of this node, because the peers in ${setting} cannot be resolved: ${(error as Error).message}`
       throw new DiscoveryError('DISCOVERY_UNAVAILABLE', reason, { cause: error })
     }
+  }
+}
+
+/**
+ * Returns the addresses of this node from which it reaches its peers.
+ *
+ * @param peers IP addresses
+ * @param setting the source of the peers, for messages
+ */
+export async function ownAddresses (
+  { peer, api }: Listening, peers: readonly string[], setting: string
+): Promise<Advertised> {
+  const { host, reason } = await ownHost(peer.host, peers, setting)
+  return {
+    peerAddress: joinAddress(host, peer.port),
+    apiAddress: joinAddress(isWildcard(api.host) ? host : api.host, api.port),
+    reason,
   }
 }
 

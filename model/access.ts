@@ -34,8 +34,8 @@ export const allRights: Grant = { read: ['*'], write: ['*'], admin: true, metric
 
 /** A caller without a token whose rights limit the tokens that it has created. */
 export interface Sponsor {
-  source: 'file' | 'certificate' | 'issuer'
-  /** The identity in the files or in the certificate, or the name of the issuer. */
+  source: 'file' | 'certificate' | 'issuer' | 'plugin'
+  /** The identity in the files, in the certificate or of the plugin, or the name of the issuer. */
   name: string
   /** The subjects that had a rule when the token was created. */
   subjects: string[]

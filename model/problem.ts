@@ -192,6 +192,7 @@ export interface Problems {
   CLOCK_JUMP: { now: string, newest: string, daysMax: number }
   DISK_FULL: { freeBytes: number, neededBytes: number }
   STORAGE_FAILED: { reason: string }
+  PLUGIN_ERROR: { plugin: string, status: number, reason: string }
   INTERNAL: { requestId: string }
 }
 

@@ -13,6 +13,8 @@ export interface Node extends Omit<Member, 'role' | 'state'> {
   authFiles?: Record<string, string> | undefined
   /** Visible only to callers with the admin role. */
   risks?: Risk[] | undefined
+  /** Visible only to callers with the admin role. */
+  plugins?: Array<{ name: string, digest?: string }> | undefined
 }
 
 export interface Fault {
@@ -58,7 +60,7 @@ export function findFaults (leader: string | null, nodes: readonly Node[]): Faul
     const reasons = node.health?.reasons.filter((reason) => !isExplained(reason)) ?? []
     faults.push(...reasons.map((reason) => reportedFault(node, reason)))
   }
-  return [...faults, ...differentFiles(nodes)]
+  return [...faults, ...differentFiles(nodes), ...differentPlugins(nodes)]
 }
 
 /** Returns the ids of the voters that a reason of `GET /health` names as unreachable. */
@@ -132,4 +134,24 @@ function differentFiles (all: readonly Node[]): Fault[] {
       solution: 'Copy the same file to all nodes. A node logs why it refuses a file. Then check again: changewell status',
     }
   })
+}
+
+/** Returns a phrase for each list of plugins, such as `audit, owner on a, b`. Returns none if no node has a plugin. */
+export function listPlugins (nodes: readonly Node[]): string[] {
+  const groups = new Map<string, string[]>()
+  for (const { id, name, plugins } of nodes) {
+    const list = plugins?.map(({ name, digest }) => digest === undefined ? name : `${name} (${digest})`).sort().join(', ')
+    if (list !== undefined) groups.set(list, [...groups.get(list) ?? [], name || id])
+  }
+  if (groups.size === 1 && groups.has('')) return []
+  return [...groups].map(([list, names]) => `${list || 'none'} on ${names.sort().join(', ')}`)
+}
+
+function differentPlugins (nodes: readonly Node[]): Fault[] {
+  const lists = listPlugins(nodes)
+  if (lists.length <= 1) return []
+  return [{
+    problem: `The nodes have loaded different plugins: ${lists.join('; ')}. The rules for writes change with the leader.`,
+    solution: 'Give all nodes the same CHANGEWELL_PLUGINS and the same files, and restart them one by one. Then check again: changewell status',
+  }]
 }

@@ -6,11 +6,10 @@ import { text } from 'node:stream/consumers'
 import { exportJWK, generateKeyPair, SignJWT } from 'jose'
 import { Client } from '../load-generator/client.ts'
 import { requestBytes } from '../load-generator/request.ts'
-import { underLoad, type LoadSample } from '../measure/load-section.ts'
+import { cpuRow } from '../measure/cpu-row.ts'
+import { underLoad } from '../measure/load-section.ts'
 import { describeMachine } from '../measure/machine.ts'
-import { median } from '../measure/quantile.ts'
 import { fullSchedule, inRounds, quickSchedule } from '../measure/rounds.ts'
-import { shown, times } from '../report/numbers.ts'
 import { sendRequest, type BenchServer } from '../servers/bench-server.ts'
 import { startChangewell } from '../servers/changewell.ts'
 import { keys, value, withDataFolder, type SuiteOptions } from './setup.ts'
@@ -49,7 +48,7 @@ export async function identity ({ dist, quick, records, print }: SuiteOptions): 
       // Warm up the JIT compiler of the nodes.
       for (const { measure } of measurements) await measure()
       const samples = await inRounds(measurements, schedule.rounds)
-      for (const [name, list] of samples) rows.push(row(`${name} | ${path}`, list, samples.get('10 tokens')!))
+      for (const [name, list] of samples) rows.push(cpuRow(`${name} | ${path}`, list, samples.get('10 tokens')!))
     }
     const page = [
       '# Identity', '',
@@ -99,10 +98,4 @@ async function withJwt ({ node, admin }: Caller): Promise<Caller> {
   const token = await new SignJWT({ iss: 'pods', aud: 'changewell', sub: 'reader', pod: 'x'.repeat(400) })
     .setProtectedHeader({ alg: 'RS256' }).setExpirationTime('1d').sign(privateKey)
   return { node, token, admin }
-}
-
-function row (name: string, list: LoadSample[], baselines: LoadSample[]): string {
-  const ratios = list.map(({ cpuMicros }, round) => cpuMicros / baselines[round]!.cpuMicros)
-  const range = `${shown(Math.min(...ratios))} to ${shown(Math.max(...ratios))}`
-  return `| ${name} | ${shown(median(list.map(({ cpuMicros }) => cpuMicros)))} | ${times(median(ratios))} (${range}) |`
 }

@@ -42,12 +42,10 @@ export class Api {
   /** @throws DiscoveryError outside of a pod, if no server is given */
   constructor ({ serviceAccountDir, namespace, server }: ApiOptions) {
     const config = new KubeConfig()
-    // Only the server URL is taken from this configuration. Token and CA files are set below.
-    config.loadFromCluster()
-    this.server = server ?? config.getCurrentCluster()!.server
-    if (this.server.includes('//undefined:')) {
+    if (server === null) {
       throw new DiscoveryError('DISCOVERY_SETTINGS', 'CHANGEWELL_DISCOVERY is kubernetes, but this process does not run in a pod: KUBERNETES_SERVICE_HOST is not set.')
     }
+    this.server = server
     this.namespace = namespace
     const tokenPath = join(serviceAccountDir, 'token')
     // Reads the token file for each call, because tokens are rotated. The library would cache the token for a minute.

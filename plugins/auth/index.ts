@@ -18,6 +18,13 @@ import { allRights, type Grant } from './rights/rights.ts'
 import { ruleOf, type RouteRule, type RouteWithRule } from './rights/route-roles.ts'
 import { TokenUses } from './credentials/token-uses.ts'
 
+declare module 'http' {
+  interface IncomingMessage {
+    /** Set only if a plugin calls the API inside the node. */
+    principal?: Principal
+  }
+}
+
 declare module 'fastify' {
   interface FastifyInstance {
     access: AccessControl
@@ -146,7 +153,9 @@ async function auth (app: FastifyInstance): Promise<void> {
     uses: context.uses,
     of (request) {
       const caller = request.caller ?? anonymousCaller
-      return mode() === 'enforced' ? caller : new OpenAccess(caller, request, openContext)
+      // The history names a plugin even without access control.
+      const hasOwnRights = mode() === 'enforced' || caller.principal.kind === 'plugin'
+      return hasOwnRights ? caller : new OpenAccess(caller, request, openContext)
     },
     recheck,
     assertOwnRole (request) { if (isOn()) authorize(request.caller ?? anonymousCaller, request) },
@@ -204,6 +213,7 @@ function addAuthHooks (app: FastifyInstance, authenticator: Authenticator, conte
   const { access } = app
   // Runs before the body is read.
   app.addHook('onRequest', function identify (request, _reply, next) {
+    if (request.raw.principal !== undefined) return accept(request.raw.principal)
     // Another node may have issued the first token of the cluster a moment ago.
     const mayBeBehind = !access.isReplicated && request.headers.authorization?.startsWith(`Bearer ${secretPrefix}`) === true &&
       !isOpen(request) && authenticator.schemes.length === 0

@@ -2,7 +2,7 @@ import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { DiscoveryError } from '../../discovery/provider.ts'
 import { createDiscovery, type Discovery } from './discovery.ts'
-import { openProvider } from './open-provider.ts'
+import { openProvider, type DiscoverySettings } from './open-provider.ts'
 import { readOverride } from './override.ts'
 
 declare module 'fastify' {
@@ -12,10 +12,10 @@ declare module 'fastify' {
 }
 
 /** Opens the provider selected by CHANGEWELL_DISCOVERY. */
-async function discovery (app: FastifyInstance): Promise<void> {
+async function discovery (app: FastifyInstance, options: Pick<DiscoverySettings, 'kubernetesServer'>): Promise<void> {
   const { config } = app
   const override = readOverride(config.advertise)
-  const provider = await openProvider(config, app.log)
+  const provider = await openProvider({ ...config, ...options }, app.log)
   if (config.removeGoneSeconds > 0 && provider.isGone === undefined) {
     await provider.close()
     throw new DiscoveryError('DISCOVERY_SETTINGS', `CHANGEWELL_REMOVE_GONE_SECONDS is ${config.removeGoneSeconds}, but the ` +

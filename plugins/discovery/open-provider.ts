@@ -1,9 +1,9 @@
-import { resolve } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { completeProvider } from '../../discovery/address-list.ts'
 import { openChecked } from '../../discovery/checked-provider.ts'
 import {
   DiscoveryError, type DiscoveryLogger, type OpenProvider, type Provider,
 } from '../../discovery/provider.ts'
+import { importUserModule, isModulePath, type UserModule } from '../../lib/user-module.ts'
 
 /** Settings for the selection of a provider, and the settings of the built-in providers. */
 export interface DiscoverySettings {
@@ -17,6 +17,8 @@ export interface DiscoverySettings {
   kubernetesLease: string
   kubernetesPod: string
   kubernetesServiceAccountDir: string
+  /** The URL of the API server, or null outside of a pod. */
+  kubernetesServer?: string | null
 }
 
 type Opener = (settings: DiscoverySettings, logger: DiscoveryLogger) => Promise<Provider>
@@ -34,6 +36,7 @@ const builtIn: Record<string, Opener> = {
       lease: settings.kubernetesLease,
       pod: settings.kubernetesPod,
       serviceAccountDir: settings.kubernetesServiceAccountDir,
+      server: settings.kubernetesServer ?? null,
     },
     logger,
   }),
@@ -57,24 +60,20 @@ export async function openProvider (settings: DiscoverySettings, logger: Discove
   if (Object.hasOwn(builtIn, name)) return await openChecked(name, () => builtIn[name]!(settings, logger))
   const open = await load(name)
   const options = optionsOf(settings.discoveryOptions)
-  return await openChecked(name, () => open({ settings: options, logger }))
-}
-
-export function isModulePath (name: string): boolean {
-  return /^\.{0,2}\//.test(name)
+  return await openChecked(name, async () => completeProvider(name, await open({ settings: options, logger })))
 }
 
 async function load (name: string): Promise<OpenProvider> {
   const isPath = isModulePath(name)
-  let module: { default?: unknown }
+  let module: UserModule
   try {
-    module = await import(isPath ? pathToFileURL(resolve(name)).href : name) as { default?: unknown }
+    module = await importUserModule(name)
   } catch (error) {
     throw settingsError(`CHANGEWELL_DISCOVERY is ${name}, which cannot be loaded: ${(error as Error).message}. Set it to ` +
       `${Object.keys(builtIn).join(', ')}, the name of an installed package (npm install ${isPath ? 'NAME' : name}), ` +
       'or a module path that starts with / or ./.', error)
   }
-  if (typeof module.default === 'function') return module.default as OpenProvider
+  if (typeof module.main === 'function') return module.main as OpenProvider
   throw settingsError(`CHANGEWELL_DISCOVERY is ${name}, but its default export is not a function. ` +
     'See docs/operating/discovery.md.')
 }

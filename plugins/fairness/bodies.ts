@@ -82,8 +82,11 @@ export function limitBodies (app: FastifyInstance): void {
     next()
   })
 
-  app.addHook('preHandler', ({ body, bodyMemory }, _reply, next) => {
-    next(bodyMemory?.resize(bodyMemory.bytes + objectBytes * countValues(body)) ?? undefined)
+  app.addHook('preHandler', (request, _reply, next) => {
+    const { body, bodyMemory } = request
+    // The parser of a user's plugin can return a body of any depth, or one that contains itself.
+    if (bodyMemory === null || request.routeOptions.config.plugin !== undefined) return next()
+    next(bodyMemory.resize(bodyMemory.bytes + objectBytes * countValues(body)) ?? undefined)
   })
 
   app.addHook('onSend', (request, _reply, _payload, next) => {

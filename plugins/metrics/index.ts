@@ -32,15 +32,16 @@ export interface Metrics {
 /** Status in the metrics if the client disconnected before the response. nginx uses the same status in its logs. */
 const clientClosedRequest = 499
 
+let processRegistry: Registry | undefined
+
 /** Measures requests to all routes that are registered later. */
 async function metrics (app: FastifyInstance) {
-  const registry = new Registry()
+  const registry = Registry.merge([processMetrics()])
   const { meters, countUnrouted } = measureRequests(app)
   const meterOf: Metrics['meterOf'] = (method, route) => (
     meters.find((meter) => meter.method === method && meter.route === route)!)
   app.decorate('metrics', { registry, namingRegistry: new Registry(), countUnrouted, meterOf })
   app.decorateRequest('blocked', false)
-  collectDefaultMetrics({ register: registry })
   registerMeters(registry, meters)
   new Gauge({
     name: 'changewell_http_connections',
@@ -48,6 +49,15 @@ async function metrics (app: FastifyInstance) {
     registers: [registry],
     async collect () { this.set(await promisify(app.server.getConnections).call(app.server)) },
   }).set(0)
+}
+
+/** All nodes of a process share these metrics, because their observers cannot be stopped. */
+function processMetrics (): Registry {
+  if (processRegistry === undefined) {
+    processRegistry = new Registry()
+    collectDefaultMetrics({ register: processRegistry })
+  }
+  return processRegistry
 }
 
 /** Creates one meter per route, and one per method for requests without a route. */

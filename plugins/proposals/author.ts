@@ -7,7 +7,8 @@ import type { Rights } from '../auth/rights/rights.ts'
 /** Describes the caller, so that its rights can be checked again after the request. */
 export function describeAuthor ({ access, database }: FastifyInstance, request: FastifyRequest): ProposalAuthor {
   const principal = request.caller?.principal
-  if (!access.isOn || principal === undefined || principal.kind === 'anonymous') return { roots: [] }
+  if (principal === undefined || principal.kind === 'anonymous') return { roots: [] }
+  if (!access.isOn && principal.kind !== 'plugin') return { roots: [] }
   const { identity } = principal
   return {
     identity,

@@ -19,6 +19,7 @@ import { hang, refuse, startHook } from '../webhooks/hook.ts'
 import { authority, leaf, PemFolder } from '../support/certificates.ts'
 import { startNodeProcess, type ListeningNodeProcess } from '../support/node-process.ts'
 import { buildNode, keysPath, startNode, startNodeWithCollection, TestNode, type ApiResponse } from '../support/node.ts'
+import { startWith } from '../extensions/support.ts'
 import { sendRaw } from '../support/raw-http.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { waitFor } from '../support/wait-for.ts'
@@ -521,6 +522,10 @@ const requests: Record<ProblemCode, (t: Test) => Promise<Refusal>> = {
   NODE_STALE: async (t) => (await startNode(t, { join: '127.0.0.1:1' })).get('/changes?block=30'),
   NOT_READY: () => diskFull.get('/readyz'),
   STORAGE_FAILED: failStorage,
+  async PLUGIN_ERROR (t) {
+    const { node } = await startWith(t, [async (app) => { app.get('/fails', () => { throw new Error('unexpected') }) }])
+    return node.get('/fails')
+  },
   async INTERNAL (t) {
     const client = await startNode(t)
     // Injects an unexpected error, because each known error has its own code.

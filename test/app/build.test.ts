@@ -14,9 +14,10 @@ test('compiles only after a change, and removes the output of deleted source fil
   // The build also creates web pages from the documentation.
   for (const name of ['node_modules', 'docs', 'clients', 'bench']) symlinkSync(join(project, name), join(directory, name))
   const { folders } = JSON.parse(readFileSync(join(project, 'tools/build-inputs.json'), 'utf8'))
-  for (const folder of [...folders, 'plugins/schemas']) mkdirSync(join(directory, folder), { recursive: true })
-  for (const entry of ['app/bin', 'discovery/contract', 'discovery/provider', 'lib/kubernetes-client', 'plugins/schemas/worker']) {
-    writeFileSync(join(directory, `${entry}.ts`), 'export {}\n')
+  const { files: exported } = JSON.parse(readFileSync(join(project, 'tsconfig.build.json'), 'utf8'))
+  for (const folder of [...folders, 'plugins/schemas', 'plugins/extensions']) mkdirSync(join(directory, folder), { recursive: true })
+  for (const entry of ['app/bin.ts', 'lib/kubernetes-client.ts', 'plugins/schemas/worker.ts', ...exported]) {
+    writeFileSync(join(directory, entry), 'export {}\n')
   }
   const source = (name: string): string => join(directory, 'lib', `${name}.ts`)
   const hasOutput = (name: string) => readdirSync(join(directory, 'dist/chunks')).some((file) => file.startsWith(`${name}-`))

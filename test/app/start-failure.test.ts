@@ -1,5 +1,5 @@
 import { test } from 'tap'
-import { explainStartFailure, ofPeers } from '../../cli/failures/start-failure.ts'
+import { explainStartFailure, ofPeers } from '../../app/start-failure.ts'
 import { loadConfig } from '../../app/config-loader.ts'
 import { matches } from '../support/matches.ts'
 

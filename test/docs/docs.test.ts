@@ -5,6 +5,7 @@ import { Type } from 'typebox'
 import { errors } from '../../app/errors.ts'
 import { explainedErrors } from '../../app/errors-page.ts'
 import docs from '../../plugins/api/docs/index.ts'
+import extensionState from '../../plugins/extensions/state.ts'
 import problems from '../../plugins/http/problems/index.ts'
 import { matches } from '../support/matches.ts'
 
@@ -12,6 +13,7 @@ async function build (t: Test): Promise<FastifyInstance> {
   const app = Fastify()
   t.teardown(() => app.close())
   await app.register(fp(async () => {}, { name: 'fast-path' }))
+  await app.register(extensionState, { plugins: [] })
   await app.register(problems, { errors })
   const options = { version: '1.2.3', errors: explainedErrors(), routes: [] as RouteOptions[] }
   app.addHook('onRoute', (route) => { options.routes.push(route) })

@@ -39,6 +39,7 @@ test('names only existing error codes', async (t) => {
   // Adds the codes of startup errors, log messages and system errors.
   const known = new Set([
     ...Object.keys(errors), 'DATA_DIR_LOCKED', 'DATA_DIR_UNUSABLE', 'NATIVE_MODULE', 'FORMAT_VERSION', 'UNKNOWN_COMMAND',
+    'AUDIT_FILE', 'FORWARD_URL',
     'NODE_ID_DAMAGED', 'LOG_LOST', 'DATABASE_LOST', 'LOG_DAMAGED', 'LOG_FORMAT_NEWER', 'LOG_FAILED', 'LOG_FULL',
     'LOG_NO_SEGMENT', 'QUEUE_DAMAGED', 'LOG_COMPACTED', 'LOG_GAP', 'LOG_CLOSED', 'DISCOVERY_UNAVAILABLE',
     'DISCOVERY_REFUSED', 'DISCOVERY_SETTINGS', 'INHERITANCE_UNSUPPORTED', 'RING_NOT_FOUND', 'LEASE_UNCONFIRMED', 'LOCK_LOST',

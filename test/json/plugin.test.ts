@@ -2,7 +2,7 @@ import { Buffer } from 'node:buffer'
 import Fastify from 'fastify'
 import t, { type Test } from 'tap'
 import { loadConfig } from '../../app/config-loader.ts'
-import json from '../../plugins/http/json/index.ts'
+import json, { useStrictJson } from '../../plugins/http/json/index.ts'
 import { Problem } from '../../model/problem.ts'
 import { RawJson } from '../../model/json/raw-json.ts'
 import { matches } from '../support/matches.ts'
@@ -15,6 +15,7 @@ function build (t: Test) {
   const app = Fastify({ bodyLimit: 1000, ajv: { customOptions: { removeAdditional: false } } })
   app.decorate('config', { ...loadConfig({}), jsonDepthMax: 5 })
   app.register(json)
+  useStrictJson(app)
   app.setErrorHandler((error: Error & { code: string, statusCode?: number }, _request, reply) => {
     const params = error instanceof Problem ? error.params : {}
     return reply.code(error.statusCode ?? 400).send({ code: error.code, ...params })

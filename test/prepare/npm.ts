@@ -10,6 +10,11 @@ export const nodeFrameworks = packages('node-frameworks', await blocksOf('docs/c
 
 export const nodeFlagd = packages('node-flagd', [installFlagd!])
 
+export const fastifyPlugins = packages('fastify-plugins', [
+  'npm install fastify-plugin @fastify/rate-limit @fastify/helmet @fastify/otel @opentelemetry/sdk-trace-node ' +
+    '@opentelemetry/exporter-trace-otlp-http',
+])
+
 /** Unlike later versions, TypeScript 5 ignores `exports` with `module: commonjs`. */
 export const commonJsTools = packages('commonjs-tools', ['npm install jest@30 typescript@5'])
 

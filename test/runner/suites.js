@@ -42,6 +42,7 @@ const ecosystem = {
   'test/docs': [
     'event-source', 'examples', 'git', 'identity-providers', 'openapi', 'plain-store', 'readme', 'schemathesis', 'single-sign-on',
   ],
+  'test/extensions': ['outside-project'],
   'test/flags': ['providers'],
   'test/rollouts': ['apply', 'chat', 'prometheus', 'warnings'],
   'test/sealed': ['recipes', 'terminal'],
@@ -98,6 +99,7 @@ const long = {
     'sync-repair', 'trials', 'wait',
   ],
   'test/discovery': ['broken-provider', 'settings'],
+  'test/extensions': ['cluster'],
   'test/fairness': ['greedy', 'limits', 'open-files', 'retained'],
   'test/feeds': [
     'concurrent', 'copies', 'cut', 'deleted-tenant', 'history', 'limits', 'many', 'moves', 'progress', 'restore',

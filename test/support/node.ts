@@ -92,11 +92,11 @@ export class TestNode {
  * The log segments are small, because the node fills each new segment with zeros, which is slow for large segments.
  */
 export async function buildNode (
-  t: Test, overrides: Partial<Config> = {}, logger?: FastifyBaseLogger
+  t: Test, overrides: Partial<Config> = {}, logger?: FastifyBaseLogger, plugins: readonly unknown[] = []
 ): Promise<FastifyInstance> {
   const dataDir = overrides.dataDir ?? tempDir(t)
   const config: Config = { ...defaults, logLevel: 'silent', logSegmentBytes: 256 * 1024, ...overrides, dataDir }
-  const app = await buildServer(config, logger ?? pino({ level: config.logLevel }))
+  const app = await buildServer(config, logger ?? pino({ level: config.logLevel }), { plugins })
   // `inject` does not stop the timeout of a response. The process would run until then.
   app.addHook('onResponse', async (_request, { raw }) => clearTimeout((raw as { timeoutHandle?: NodeJS.Timeout }).timeoutHandle))
   t.teardown(() => app.close())

@@ -2,7 +2,7 @@ import Fastify, { type FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { test, type Test } from 'tap'
 import { Type, type TSchema } from 'typebox'
-import validation from '../../plugins/http/validation/index.ts'
+import validation, { useStrictSchemas } from '../../plugins/http/validation/index.ts'
 import { RawJson } from '../../model/json/raw-json.ts'
 
 async function build (t: Test): Promise<FastifyInstance> {
@@ -10,6 +10,7 @@ async function build (t: Test): Promise<FastifyInstance> {
   t.teardown(() => app.close())
   await app.register(fp(async () => {}, { name: 'problems' }))
   await app.register(validation)
+  useStrictSchemas(app)
   return app
 }
 

@@ -8,7 +8,7 @@ import { confirm } from '../../terminal/confirm.ts'
 import { withProgress } from '../../terminal/progress.ts'
 import { saveReadableData } from './salvage.ts'
 import { addTakeOverOptions, prepareTakeOver, type TakeOverFlags } from './take-over.ts'
-import { explainStartFailure } from '../../failures/start-failure.ts'
+import { explainStartFailure } from '../../../app/start-failure.ts'
 
 interface Options extends TakeOverFlags {
   dataDir: string

@@ -80,8 +80,8 @@ async function nodesOf (call: Call, url: string, cluster: Cluster): Promise<Node
   const protocol = url.startsWith('https:') ? 'https:' : 'http:'
   const nodes = await Promise.all(members.map(async (member): Promise<Node> => {
     const { id, apiAddress, reachable } = member
-    const { health = null, authFiles, risks } = reports.get(id) ?? {}
-    const node = { ...member, url: apiAddress === '' ? '' : `${protocol}//${apiAddress}`, health, authFiles, risks }
+    const { health = null, authFiles, risks, plugins } = reports.get(id) ?? {}
+    const node = { ...member, url: apiAddress === '' ? '' : `${protocol}//${apiAddress}`, health, authFiles, risks, plugins }
     if (id === ownId) return { ...node, health: await healthOf(call) }
     const hasLostAddress = reachable === false &&
       members.some((other) => other.reachable && other.apiAddress === apiAddress)
@@ -141,7 +141,9 @@ async function healthOf (call: Call): Promise<Health> {
 
 function print (leader: string | null, nodes: readonly Node[], faults: Fault[]): void {
   const headings = ['NODE', 'NAME', 'URL', 'ROLE', 'ENTRIES BEHIND', 'LAST SEEN', 'VERSION', 'DATA', 'FREE DISK']
-  printRows(headings, nodes.map(({ id, name = '', url, state, entriesBehind, lastSeen, health }) => [
+  const hasPlugins = nodes.some(({ plugins = [] }) => plugins.length > 0)
+  if (hasPlugins) headings.push('PLUGINS')
+  printRows(headings, nodes.map(({ id, name = '', url, state, entriesBehind, lastSeen, health, plugins = [] }) => [
     id,
     name,
     url,
@@ -151,6 +153,7 @@ function print (leader: string | null, nodes: readonly Node[], faults: Fault[]):
     health?.version ?? '',
     health?.databaseBytes === undefined ? '' : bytesText(health.databaseBytes),
     health?.diskFreeBytes == null ? '' : bytesText(health.diskFreeBytes),
+    ...hasPlugins ? [plugins.map((plugin) => plugin.name).join(',')] : [],
   ]))
   for (const { problem, solution } of faults) stdout.write(`\n${styled('red', problem)}\n${solution}\n`)
 }

@@ -1,9 +1,7 @@
-import type { AddressInfo } from 'node:net'
 import { resolve } from 'node:path'
 import closeWithGrace from 'close-with-grace'
 import type { Command } from 'commander'
 import type { FastifyInstance } from 'fastify'
-import { splitAddress } from '../../../discovery/address.ts'
 import { loadConfig } from '../../../app/config-loader.ts'
 import { settings, type Config } from '../../../app/config.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
@@ -14,8 +12,8 @@ import { version } from '../../../app/version.ts'
 import { banner } from './banner.ts'
 import { exitNow, threadPoolIdle } from './exit.ts'
 import { exitAfterDiskError } from './exit-after-disk-error.ts'
-import { listenAddress } from './listen-address.ts'
-import { explainStartFailure, ofPeers } from '../../failures/start-failure.ts'
+import { listen } from '../../../app/listen.ts'
+import { explainStartFailure } from '../../../app/start-failure.ts'
 
 /** Time for the database flush after all requests have ended. If the flush takes longer, the process is killed. */
 const flushMsMax = 20_000
@@ -92,7 +90,7 @@ async function start (config: Config): Promise<void> {
   // The IPC channel of `changewell cluster` closes when that process exits, which can happen before this line runs.
   if (process.send !== undefined && !process.connected) return close()
   process.once('disconnect', close)
-  await listen(app, config, log)
+  await open(app, config, log)
   exitAfterDiskError(app)
 }
 
@@ -106,24 +104,13 @@ function stopAtLimit (logger: Log['logger'], config: Config): void {
 }
 
 /** Opens all listeners and starts joining the cluster. Prints a banner on a terminal. */
-async function listen (app: FastifyInstance, config: Config, { logger, output }: Log): Promise<void> {
+async function open (app: FastifyInstance, config: Config, { logger, output }: Log): Promise<void> {
   const { level } = app.log
   const hasBanner = isPretty(config)
   // The banner already shows the addresses of the listeners, so Fastify must not log them.
   if (hasBanner && level === 'info') app.log.level = 'warn'
-  const listenTextResolver = (address: string) => `listening for clients at ${address}`
-  // Pass IP addresses to Fastify, not host names. For the name localhost, Fastify would open a second listener on ::1.
-  // The second listener would ignore the connection limits and the handler for malformed requests. Fastify would also
-  // close the second listener too late: after the database.
-  const host = await listenAddress(config.host)
-  const peerHost = await listenAddress(config.peerHost).catch(ofPeers)
-  const { port: peerPort } = splitAddress(await app.raft.listen(peerHost, config.peerPort).catch(ofPeers))
-  // The system drops the connections that overflow the backlog, and their clients repeat them at growing intervals.
-  const url = await app.listen({ host, port: config.port, backlog: config.connectionsMax, listenTextResolver })
-  const listeners = await openOptionalListeners(app, config, host)
-  const { port } = app.server.address() as AddressInfo
-  // Joining can take a long time. The node serves requests and reports its state during that time.
-  app.raft.announce({ peer: { host: peerHost, port: peerPort }, api: { host, port } }).catch(async (error: unknown) => {
+  const { url, listeners, joined } = await listen(app)
+  joined.catch(async (error: unknown) => {
     const explanation = explainStartFailure(error, config)
     if (explanation === null) app.log.fatal({ err: error }, 'failed to join the cluster')
     setTimeout(stopAtLimit, shutdownMsMax(config), logger, config)
@@ -139,23 +126,6 @@ async function listen (app: FastifyInstance, config: Config, { logger, output }:
   } else {
     app.log.info({ version, url, dataDir: resolve(config.dataDir) }, 'node started')
   }
-}
-
-/** Opens the plain HTTP and health listeners if they are configured. Resolves to the URL of each listener, by label. */
-async function openOptionalListeners (
-  app: FastifyInstance, config: Config, host: string
-): Promise<Record<string, string>> {
-  const { httpHost, httpPort, healthPort } = config
-  const listeners: Record<string, string> = {}
-  if (httpPort !== null) {
-    listeners['Plain HTTP'] = await app.listeners.openPlain(await listenAddress(httpHost), httpPort)
-    app.log.info(`listening for clients without TLS at ${listeners['Plain HTTP']}`)
-  }
-  if (healthPort !== null) {
-    listeners.Health = await app.listeners.openHealth(host, healthPort)
-    app.log.info(`listening for health checks at ${listeners.Health}`)
-  }
-  return listeners
 }
 
 function exitWith (explanation: string): never {

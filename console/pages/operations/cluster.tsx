@@ -1,5 +1,5 @@
 import { useRef } from 'preact/hooks'
-import { findFaults } from '../../../presentation/cluster-faults.ts'
+import { findFaults, listPlugins } from '../../../presentation/cluster-faults.ts'
 import { describeNoProblems, listRisks } from '../../../presentation/cluster-risks.ts'
 import { describeTolerance } from '../../../presentation/cluster-tolerance.ts'
 import { describeUpgrade, findUpgrade } from '../../../presentation/cluster-upgrade.ts'
@@ -127,6 +127,7 @@ export function ClusterSection () {
               : [],
           ])}
         />
+        {listPlugins(nodes).map((list) => <p key={list} class='muted'>Plugins: {list}</p>)}
       </section>
     </>
   )

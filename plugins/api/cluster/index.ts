@@ -126,4 +126,4 @@ function missingIn (
   return [...names].filter((name) => name !== undefined && catalog.tenant(name) === null) as string[]
 }
 
-export default fp(cluster, { name: 'api/cluster', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'replicated-access', 'readiness', 'metrics', 'tls'] })
+export default fp(cluster, { name: 'api/cluster', fastify: '5.x', encapsulate: true, dependencies: ['extension-state', 'storage', 'raft', 'auth', 'replicated-access', 'readiness', 'metrics', 'tls'] })

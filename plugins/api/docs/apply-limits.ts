@@ -6,5 +6,7 @@ export function applyLimits (schema: unknown, config: FastifyInstance['config'])
   if (Array.isArray(schema)) return schema.map((item) => applyLimits(item, config))
   if (typeof schema !== 'object' || schema === null) return schema
   return Object.fromEntries(Object.entries(schema).flatMap(([name, value]) => (
-    typeof value === 'function' ? Object.entries((value as Limits)(config)) : [[name, applyLimits(value, config)]])))
+    name === 'limits' && typeof value === 'function'
+      ? Object.entries((value as Limits)(config))
+      : [[name, applyLimits(value, config)]])))
 }

@@ -17,7 +17,8 @@ export interface DocsOptions {
 async function docs (app: FastifyInstance, { version, errors, routes }: DocsOptions): Promise<void> {
   let building: Promise<FastifyInstance> | null = null
   const site = () => {
-    building ??= buildSite(routes, app.config, version, errors)
+    const { list, sharedSchemas } = app.extensions.routes
+    building ??= buildSite([...routes, ...list], sharedSchemas, app.config, version, errors)
     return building
   }
   app.addHook('onClose', async () => (await building)?.close())
@@ -41,4 +42,4 @@ async function pass (site: FastifyInstance, { method, url, headers }: FastifyReq
   return reply.code(response.statusCode).send(response.rawPayload)
 }
 
-export default fp(docs, { name: 'api/docs', fastify: '5.x', encapsulate: true })
+export default fp(docs, { name: 'api/docs', fastify: '5.x', encapsulate: true, dependencies: ['extension-state'] })

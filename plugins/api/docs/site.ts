@@ -35,7 +35,8 @@ const tags = [
  * never listens: the node calls it with `inject`.
  */
 export async function buildSite (
-  routes: Iterable<RouteOptions>, config: FastifyInstance['config'], version: string, errors: readonly ExplainedError[]
+  routes: Iterable<RouteOptions>, sharedSchemas: readonly unknown[], config: FastifyInstance['config'],
+  version: string, errors: readonly ExplainedError[]
 ): Promise<FastifyInstance> {
   // Node.js loads a package with all its dependencies without a pause. The order divides this work into similar parts.
   const { default: Fastify } = await import('fastify')
@@ -74,12 +75,15 @@ export async function buildSite (
     // `BaseLayout` removes the top bar of Swagger UI, which can load documents from other addresses.
     uiConfig: { docExpansion: 'list', deepLinking: true, layout: 'BaseLayout' },
   })
+  for (const schema of sharedSchemas) site.addSchema(schema)
   const slices = new Slices()
   for (const { method, url, schema, config: rule } of routes) {
     if (method === 'HEAD' || schema?.hide === true) continue
+    // The routes of a plugin can differ only in their constraints.
+    if ([method].flat().some((each) => site.hasRoute({ method: each, url }))) continue
     if (slices.isOver) await slices.next()
     // Open routes need no credentials.
-    const described = rule?.role === 'open' ? { ...schema, security: [] } : schema
+    const described = rule?.role === 'open' ? { ...schema, security: [] } : schema ?? {}
     site.route({ method, url, schema: applyLimits(described, config) as FastifySchema, handler: async () => null })
   }
   await site.ready()

@@ -4,7 +4,7 @@ import type { AccessRecords } from '../../../storage/rows/access-records.ts'
 import type { AuthFiles } from '../files/auth-files.ts'
 import type { Trust } from './trust.ts'
 import { localSubject, type Credential, type Principal } from '../credentials/principal.ts'
-import { mergeGrants, noRights, Rights, type Grant } from '../rights/rights.ts'
+import { allRights, mergeGrants, noRights, Rights, type Grant } from '../rights/rights.ts'
 
 /** The current rights of a caller. */
 export interface Standing {
@@ -19,6 +19,7 @@ export interface Standing {
 }
 
 const none = new Rights(noRights)
+const all = new Rights(allRights)
 
 /** Computes the rights of callers from the files, the rules and the tokens. */
 export class Permissions {
@@ -67,6 +68,7 @@ export class Permissions {
     switch (principal.kind) {
       case 'token': return this.#tokens.get(principal.hash) ?? this.#ofSecret(principal.hash)
       case 'issuer': return principal.credential.isValid() ? this.#ofCredential(principal.credential) : null
+      case 'plugin': return { rights: all, expiresAt: Infinity, withoutTrust: all }
       case 'file': return principal.isValid() ? this.ofLocal(principal.identity) : null
       default: return this.ofLocal(principal.identity)
     }
@@ -121,6 +123,7 @@ export class Permissions {
   }
 
   ofSponsor ({ source, name, subjects }: Sponsor): Rights {
+    if (source === 'plugin') return all
     if (source === 'issuer') {
       const exists = this.records.issuers.has(name) || name === this.#podIssuer
       return exists ? new Rights(this.#ofSubjects(subjects)) : none

@@ -38,6 +38,7 @@ export type Principal =
   { kind: 'file', identity: string, isValid: () => boolean, passwordHash?: string | undefined } |
   { kind: 'certificate', identity: string, validUntil: () => number } |
   { kind: 'token', identity: string, hash: string } |
+  { kind: 'plugin', identity: string } |
   { kind: 'issuer', identity: string, credential: Credential }
 
 export const anonymous: Principal = { kind: 'anonymous', identity: null }

@@ -46,6 +46,9 @@ const tenantOptions: Record<RouteRole, readonly (string | undefined)[]> = {
 export function ruleOf ({ method, url, config }: RouteOptions): RouteWithRule {
   const { role, tenant } = config ?? {}
   const allowed = role === undefined ? undefined : tenantOptions[role]
+  if (role !== undefined && allowed === undefined) {
+    throw new Error(`route ${String(method)} ${url} has the unknown role ${role}; use ${Object.keys(tenantOptions).join(', ')}`)
+  }
   if (allowed?.includes(tenant) !== true) {
     throw new Error(`route ${String(method)} ${url} has no valid access rule; set config.role (${Object.keys(tenantOptions).join(', ')}), ` +
       'and for read and write also config.tenant (path, parent, visible or body); see plugins/auth/rights/route-roles.ts')

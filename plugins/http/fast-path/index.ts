@@ -36,6 +36,10 @@ declare module 'fastify' {
     /** From now on, Fastify handles all requests. */
     stopFastPath: () => void
   }
+  interface FastifyContextConfig {
+    /** True if the plugin of a user has changed the route. */
+    skipsFastPath?: true
+  }
 }
 
 /** Headers that the fast path can ignore or understands. `fetch` adds the second line, and proxies add the others. */
@@ -91,7 +95,9 @@ async function fastPath (app: FastifyInstance, { nextRequestId }: Pick<Connectio
     const query = url.includes('?') ? url.slice(url.indexOf('?') + 1).split('&') : []
     const isPlain = query.every((pair) => parameters.includes(pair.split('=', 1)[0]!)) &&
       Object.keys(headers).every((name) => plainHeaders.has(name) || more.includes(name))
-    if (isPlain) connections.get(socket)?.allow(create(app, request))
+    const connection = isPlain ? connections.get(socket) : undefined
+    if (connection === undefined || request.routeOptions.config.skipsFastPath === true) return
+    connection.allow(create(app, request))
   })
   app.addHook('onRequest', (request, reply, next) => {
     const { started } = request.raw

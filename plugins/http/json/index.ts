@@ -22,7 +22,7 @@ declare module 'fastify' {
  * Replaces Fastify's JSON parser with a strict one that keeps `data` members as bytes. Rejects charsets other
  * than UTF-8 with UNSUPPORTED_MEDIA_TYPE, and malformed bodies with INVALID_JSON.
  */
-async function json (app: FastifyInstance): Promise<void> {
+export function useStrictJson (app: FastifyInstance): void {
   const limits = envelopeLimits(app.config)
 
   function parse (request: FastifyRequest, body: Buffer, done: (error: Error | null, body?: unknown) => void) {
@@ -31,14 +31,18 @@ async function json (app: FastifyInstance): Promise<void> {
     done(null, parseIfSmall(body, limits))
   }
 
-  // Fastify's parser for plain text returns a string, which causes a misleading schema error.
-  app.removeContentTypeParser('text/plain')
+  app.removeAllContentTypeParsers()
   app.addContentTypeParser('application/json', { parseAs: 'buffer' }, parse)
   app.addContentTypeParser(/^application\/[^;]+\+json(?:;|$)/, { parseAs: 'buffer' }, parse)
   app.addContentTypeParser('*', async ({ is404, method }: FastifyRequest, body: Readable) => {
     if (is404 || (method === 'DELETE' && await isEmpty(body))) return
     throw new errorCodes.FST_ERR_CTP_INVALID_MEDIA_TYPE()
   })
+}
+
+async function json (app: FastifyInstance): Promise<void> {
+  // A form of any web page can send this type, also to the route of a user's plugin.
+  app.removeContentTypeParser('text/plain')
   parseLargeBodies(app)
 }
 
@@ -53,7 +57,8 @@ function parseLargeBodies (app: FastifyInstance): void {
   app.addHook('preValidation', (request, _reply, next) => {
     const { body, raw: { socket } } = request
     const earlier = newest.get(socket)
-    const responded = Buffer.isBuffer(body) ? responseOf(request) : undefined
+    const isRaw = Buffer.isBuffer(body) && request.routeOptions.config.plugin === undefined
+    const responded = isRaw ? responseOf(request) : undefined
     if (earlier === undefined && !(body instanceof LargeBody) && responded === undefined) return next()
     const own: Promise<void> = Promise.resolve(earlier)
       .then(async () => { if (body instanceof LargeBody) request.body = await schedule(request, () => body.parse()) })

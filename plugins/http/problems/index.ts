@@ -2,6 +2,7 @@ import type { IncomingMessage, RequestListener } from 'node:http'
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from 'fastify'
 import fp from 'fastify-plugin'
 import { Problem } from '../../../model/problem.ts'
+import { pluginProblem } from './plugin-problem.ts'
 import { renderProblem, type ErrorTable, type RenderedProblem } from './render.ts'
 import { toProblem } from './translate.ts'
 
@@ -19,7 +20,7 @@ declare module 'fastify' {
 /** Sends every error as application/problem+json (RFC 9457). */
 async function problems (app: FastifyInstance, { errors }: { errors: ErrorTable }): Promise<void> {
   app.decorate('renderProblem', (problem) => renderProblem(errors, problem))
-  app.setErrorHandler((error, request, reply) => sendProblem(errors, error, request, reply))
+  useProblems(app, errors)
 
   // Runs if a route handler calls `reply.callNotFound()`.
   app.setNotFoundHandler((request, reply) => sendProblem(errors, unroutedProblem(app, request), request, reply))
@@ -52,6 +53,11 @@ async function problems (app: FastifyInstance, { errors }: { errors: ErrorTable 
   app.server.on('checkExpectation', (request, response) => app.routing(request, response))
 }
 
+/** Sets the error handler for the routes of an instance. */
+export function useProblems (app: FastifyInstance, errors: ErrorTable): void {
+  app.setErrorHandler((error, request, reply) => sendProblem(errors, error, request, reply))
+}
+
 /**
  * Returns a handler for Fastify's option `frameworkErrors`. The handler sends a problem document for requests that
  * Fastify rejects before routing, such as malformed paths. Fastify runs no hooks for these requests, so `prepare` must
@@ -67,10 +73,12 @@ export function frameworkErrors (
 }
 
 function sendProblem (errors: ErrorTable, error: unknown, request: FastifyRequest, reply: FastifyReply): FastifyReply {
-  const problem = toProblem(error, request)
+  const problem = pluginProblem(error, reply) ?? toProblem(error, request)
   const { status, headers, body } = renderProblem(errors, problem, request.id, request.url)
   const fields = { method: request.method, path: request.url.split('?', 1)[0], status, code: problem.code }
-  if (problem.code === 'INTERNAL') request.log.error({ ...fields, err: problem.cause ?? problem }, 'request failed')
+  const { plugin } = problem.params as { plugin?: string }
+  const isUnexpected = problem.code === 'INTERNAL' || (problem.code === 'PLUGIN_ERROR' && status === 500)
+  if (isUnexpected) request.log.error({ ...fields, plugin, err: problem.cause ?? problem }, 'request failed')
   else request.log[status >= 500 ? 'info' : 'debug']({ ...problem.params, ...fields }, 'request rejected')
   // After this challenge, browsers would open their own login dialog on top of the console.
   if (request.headers['x-requested-with'] !== undefined) delete headers['www-authenticate']

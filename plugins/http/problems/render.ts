@@ -55,7 +55,8 @@ export function renderProblem (
     ...problem.params,
   }
   return {
-    status,
+    // The error of a plugin has its status in the parameters.
+    status: document.status,
     headers: { 'content-type': problemMediaType, 'cache-control': 'no-store', ...headers?.(problem.params, requestUrl) },
     // Streams and bulk writes send the document as one line.
     body: escapeLineSeparators(Buffer.from(JSON.stringify(document))).toString(),

@@ -5,14 +5,17 @@ import { buildSerializerCompiler, buildValidatorCompiler } from './compilers.ts'
 
 const noQuery = { type: 'object', properties: {}, additionalProperties: false }
 
-/** Validates requests, and rejects unknown fields. Also serializes responses. */
-async function validation (app: FastifyInstance): Promise<void> {
+/** Validates the requests to the routes of an instance, and rejects unknown fields. Also serializes responses. */
+export function useStrictSchemas (app: FastifyInstance): void {
   app.setValidatorCompiler(buildValidatorCompiler())
   app.setSerializerCompiler(buildSerializerCompiler())
   // A route without a query schema rejects all query parameters. Ignoring the parameters would hide mistakes.
   app.addHook('onRoute', ({ schema }) => {
     if (schema !== undefined && schema.hide !== true) schema.querystring ??= noQuery
   })
+}
+
+async function validation (app: FastifyInstance): Promise<void> {
   app.addHook('onRequest', ({ raw }, _reply, next) => next(queryProblem(raw.url!)))
 }
 

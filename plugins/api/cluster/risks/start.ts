@@ -4,10 +4,10 @@ import { once } from 'node:events'
 import { access, constants, readdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import type { FastifyInstance } from 'fastify'
+import { isModulePath } from '../../../../lib/user-module.ts'
 import type { Risk } from '../../../../model/risk.ts'
 import { AuthFiles } from '../../../auth/files/auth-files.ts'
 import { PodIssuer } from '../../../auth/jwt/pod-issuer.ts'
-import { isModulePath } from '../../../discovery/open-provider.ts'
 import { assertVersionAllowed, readIfPresent } from '../../../raft/data-directory.ts'
 import { readJoinRecord } from '../../../raft/membership/join.ts'
 import { Tls } from '../../../tls/index.ts'
@@ -41,6 +41,9 @@ export async function startRisks (app: FastifyInstance): Promise<Risk[]> {
     attempt(async () => {
       if (isModulePath(config.discovery)) await access(config.discovery, constants.R_OK)
     }),
+    ...app.extensions.plugins.map(({ file }) => attempt(async () => {
+      if (file !== undefined) await access(file, constants.R_OK)
+    })),
     attempt(() => readJoinRecord(config.dataDir)),
     attempt(async () => assertVersionAllowed(database.clusterVersion, config.clusterVersionMax)),
     attempt(async () => {

@@ -1,4 +1,4 @@
-import type { Config } from '../../app/config.ts'
+import type { Config } from './config.ts'
 import { explainFileFailure } from './file-failure.ts'
 
 /** Errors whose message already explains the cause and the fix. */
@@ -7,7 +7,7 @@ const selfExplaining = new Set([
   'LOG_DAMAGED', 'LOG_FORMAT_NEWER', 'LOG_FAILED', 'LOG_FULL', 'LOG_NO_SEGMENT',
   'LOG_LOST', 'DATABASE_LOST', 'DATA_LOST', 'NODE_ID_DAMAGED', 'NODE_ID_LOST', 'JOINED_DAMAGED', 'RESTORE_INCOMPLETE',
   'RECOVERY_INTERRUPTED', 'NOT_RECOVERABLE', 'AUTH_FILES', 'TLS_FILES', 'POD_ISSUER',
-  'QUEUE_DAMAGED',
+  'QUEUE_DAMAGED', 'PLUGIN',
   'DISCOVERY_SETTINGS', 'DISCOVERY_UNAVAILABLE', 'DISCOVERY_REFUSED',
 ])
 

@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises'
 import { createServer, isIPv6 } from 'node:net'
-import { isWildcard } from '../../../discovery/address.ts'
+import { isWildcard } from '../discovery/address.ts'
 
 /**
  * Returns the IP address to listen on. `::` means all IPv4 and IPv6 addresses, so it becomes 0.0.0.0 on a kernel
