@@ -4,7 +4,7 @@ import { describeRole } from '../plugins/auth/rights/rights.ts'
 import { referenceTo } from '../plugins/http/references.ts'
 import type { ErrorTable } from '../plugins/http/problems/render.ts'
 import {
-checkName,   howToFollowUp, inheritOrCreate, partNamed, quoted, receiptLocation, retryAfter, roleAdvice, sentence,
+  checkName, howToFollowUp, inheritOrCreate, partNamed, quoted, receiptLocation, retryAfter, roleAdvice, sentence,
   unnamedCertificate,
 } from './error-words.ts'
 import { proposalErrors } from './proposal-errors.ts'

@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { resolve } from 'node:path'
 import { Client } from '../load-generator/client.ts'
 import { requestBytes } from '../load-generator/request.ts'
 import { cpuRow } from '../measure/cpu-row.ts'
@@ -27,7 +27,7 @@ export async function plugins ({ dist, quick, print }: SuiteOptions): Promise<vo
     const client = new Client()
     const nodes: Array<{ node: BenchServer, headers: Record<string, string> }> = []
     for (const [name, body] of Object.entries(bodies)) {
-      const dataDir = join(folder, `node-${nodes.length}`)
+      const dataDir = resolve(folder, `node-${nodes.length}`)
       const env = body === null ? {} : { CHANGEWELL_PLUGINS: await writePlugin(`${dataDir}.mjs`, body) }
       const node = await startChangewell({ dist, dataDir, env }, name)
       await client.send(node, usedKeys.map((key) => node.put(key, value)))

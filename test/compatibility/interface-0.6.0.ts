@@ -1,6 +1,6 @@
 /*
- * A program that uses each name of `changewell/plugin` and `changewell/server` in release 0.6.0. It must compile and run
- * unchanged with each later release. Record new names in a new file.
+ * A program that uses each name of `changewell/plugin` and `changewell/server` in release 0.6.0. It must compile and
+ * run unchanged with each later release. Record new names in a new file.
  */
 import { startNode, type NodeOptions, type RunningNode } from '../../app/start-node.ts'
 import type { Caller, Change, Changewell, Operation, Plugin, Write } from '../../plugins/extensions/interface.ts'
@@ -43,6 +43,7 @@ export async function useInterface (env: NodeOptions['env']): Promise<Record<str
     })
   }
 
+  Object.defineProperty(recorded, 'name', { value: 'recorded' })
   const node: RunningNode = await startNode({ env, plugins: [recorded, async (app) => { app.log.debug('inline') }] })
   await node.ready()
   const change = await changed

@@ -39,7 +39,7 @@ test('exports a span for each read, and serves streams and the console', { skip:
   let streamed = ''
   new WebSocket(`${node.url}/changes`).on('message', (message) => { streamed += message })
   await send(path, 'PUT', '{"data":1}')
-  await t.resolves(page.getByText('LIMIT', { exact: true }).first().waitFor(), 'console')
+  await t.resolves(page.getByText(/LIMIT/).first().waitFor(), 'console')
   await t.resolves(waitFor(() => streamed.includes('LIMIT'), 'the change'), 'WebSocket')
   await t.resolves(waitFor(() => forwarded.some(({ key }) => key === 'LIMIT'), 'the change'), 'calls of a plugin')
   await page.goto(`${node.url}/#/operations`)

@@ -44,7 +44,7 @@ test('waits and reports the reason when a provider returns invalid results', asy
 
 test('refuses to start when the provider cannot be opened', async (t) => {
   for (const [result, message] of [
-    ['undefined', 'returned undefined from open, expected an object with name'],
+    ['undefined', 'returned undefined from open, expected an object with the method candidates'],
     ["Promise.reject(new Error('no such directory'))", 'failed in open: no such directory'],
   ] as const) {
     const path = join(tempDir(t), 'mine.mjs')

@@ -4,7 +4,7 @@ import { Service } from '../rollouts/service.ts'
 import { containing, matches } from '../support/matches.ts'
 import { keysPath } from '../support/node.ts'
 import { waitFor } from '../support/wait-for.ts'
-import { startWith } from './support.ts'
+import { named, startWith } from './support.ts'
 
 const accept = () => {}
 const refuse = () => ({ reason: 'Not today.' })
@@ -15,10 +15,10 @@ const faults = {
 
 let check: (write: Write) => any = accept
 let changewell!: Changewell
-const { node } = await startWith(t, [async function policy (app) {
+const { node } = await startWith(t, [named('policy', async (app) => {
   changewell = app.changewell
   changewell.addWriteCheck('rule', (write) => check(write))
-}], { consulTenant: 'acme' })
+})], { consulTenant: 'acme' })
 t.afterEach(() => { check = accept })
 
 const change = { tenant: 'acme', collection: 'settings', key: 'a', data: 2 }

@@ -10,7 +10,7 @@ import { run } from '../app/command.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
 import { matches } from '../support/matches.ts'
 import { waitFor } from '../support/wait-for.ts'
-import { connectionTo, envOf, example } from './support.ts'
+import { connectionTo, envOf, example, named } from './support.ts'
 
 // The first test only waits.
 t.jobs = 2
@@ -18,7 +18,7 @@ t.jobs = 2
 t.test('names a plugin that never finishes its start', async (t) => {
   const env = envOf(t)
   const stuck: Plugin = async (app) => { await app.register((_inner, _options, _done) => {}) }
-  await t.rejects(startNode({ env, plugins: [stuck] }), /plugin stuck failed to start: timeout after 30000 ms/)
+  await t.rejects(startNode({ env, plugins: [named('stuck', stuck)] }), /plugin stuck failed to start: timeout after 30000 ms/)
   await (await startNode({ env })).close()
 })
 

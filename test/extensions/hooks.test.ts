@@ -14,25 +14,25 @@ import { matches } from '../support/matches.ts'
 import { keysPath } from '../support/node.ts'
 import { sendRaw } from '../support/raw-http.ts'
 import { tempDir } from '../support/temp-dir.ts'
-import { connectionTo, envOf, example, startWith } from './support.ts'
+import { connectionTo, envOf, example, named, startWith } from './support.ts'
 
 const put = '{"data":1}'
 
-const guard = fp(async function guard (app) {
+const guard = fp(named('guard', async (app) => {
   app.addHook('onRequest', async ({ url, method }) => {
     if (method === 'GET' && url.endsWith('secret')) throw Object.assign(new Error('Hidden'), { statusCode: 403 })
   })
-})
+}))
 
 test('runs each kind of hook for 100 of 100 requests on one connection', async (t) => {
   for (const phase of ['onRequest', 'preHandler', 'onSend', 'onRoute', 'onRegister']) {
     let seen = 0
     const count = async () => { seen++ }
-    const { node, logs } = await startWith(t, [fp(async function counter (app) {
+    const { node, logs } = await startWith(t, [fp(named('counter', async (app) => {
       if (phase === 'onRoute') app.addHook('onRoute', (route) => { route.preParsing = count })
       else if (phase !== 'onRegister') app.addHook(phase as 'onRequest', count)
       else app.addHook('onRegister', (group) => { if (group.pluginName === 'api/keys') group.addHook('onRequest', count) })
-    })])
+    }))])
     const send = connectionTo(t, node.url)
     seen = 0
     for (let n = 0; n < 50; n++) await send(`${keysPath}/a`, 'PUT', put).then(() => send(`${keysPath}/a`))
@@ -43,10 +43,10 @@ test('runs each kind of hook for 100 of 100 requests on one connection', async (
 
 test('keeps the fast path for the routes that no hook covers', async (t) => {
   const { node } = await startWith(t, [
-    async function own (app) { app.addHook('onRequest', async () => {}) },
-    fp(async function puts (app) {
+    named('own', async (app) => { app.addHook('onRequest', async () => {}) }),
+    fp(named('puts', async (app) => {
       app.addHook('onRoute', (route) => { if (route.method === 'PUT') route.preParsing = async () => {} })
-    }),
+    })),
   ])
   const parsed: string[] = []
   node.app.server.on('request', ({ method }) => parsed.push(method!))
@@ -91,10 +91,10 @@ test('does not blame a plugin for an error after its hook', async (t) => {
 })
 
 test('limits clients with @fastify/rate-limit, but not the calls of a hook', async (t) => {
-  const { node } = await startWith(t, [fp(async function limits (app) {
+  const { node } = await startWith(t, [fp(named('limits', async (app) => {
     await app.register(rateLimit, { max: 6, timeWindow: '1 hour' })
     app.addHook('onRequest', async () => { await app.changewell.call('GET', '/tenants') })
-  })])
+  }))])
   await node.put(`${keysPath}/a`, put)
   const send = connectionTo(t, node.url)
   for (const left of ['2', '1', '0']) matches(t, await send(`${keysPath}/a`), { status: 200, headers: { 'x-ratelimit-remaining': left } })

@@ -36,7 +36,7 @@ t.test('runs the commands and the test of the manual', async (t) => {
   for (const step of (await codeOf(page, 'console')).split('$ ').slice(1)) {
     const [command, expected] = step.split('\n') as [string, string]
     const output = await shell(`${command.replace('localhost:9000', `-s ${url}`)} 2>&1 || true`, { CHANGEWELL_URL: url })
-    t.ok(output.startsWith(expected.replace(' ...', '') || 'revision'), output)
+    t.ok(output.startsWith(expected.replace(' ...', '') || 'Created'), output)
   }
   t.match(await shell('node --test --test-reporter=tap'), '# pass 1\n')
 })

@@ -3,9 +3,9 @@ import t from 'tap'
 import { withSecret } from '../auth/secured.ts'
 import { containing, matches } from '../support/matches.ts'
 import { keysPath } from '../support/node.ts'
-import { connectionTo, startWith } from './support.ts'
+import { connectionTo, named, startWith } from './support.ts'
 
-const { node, logs } = await startWith(t, [async function shop (app) {
+const { node, logs } = await startWith(t, [named('shop', async (app) => {
   const any = { config: { role: 'any' as const } }
   app.addSchema({ $id: 'Order', type: 'object', properties: { count: { type: 'integer' }, mail: { type: 'string', format: 'email' } } })
   app.addContentTypeParser('image/png', { parseAs: 'buffer' }, (_request, body, done) => done(null, body))
@@ -19,13 +19,13 @@ const { node, logs } = await startWith(t, [async function shop (app) {
   app.post<{ Body: { key: string } }>('/shop/keys', any, ({ changewell, body }) => (
     changewell.call('PUT', `${keysPath}/${encodeURIComponent(body.key)}`, { data: 1 })))
   app.post<{ Body: { key: string } }>('/shop/delete', any, ({ body }) => app.changewell.call('DELETE', `${keysPath}/${body.key}`))
-}, fp(async function format (app) {
+}), fp(named('format', async (app) => {
   app.addContentTypeParser('application/x-www-form-urlencoded', { parseAs: 'string' }, (_request, _body, done) => done(null, { data: 1 }))
   await app.register(async (inner) => {
     inner.setErrorHandler((error: any, _request, reply) => reply.code(error.statusCode).send('own page'))
     inner.get('/format', async () => 'ok')
   })
-})])
+}))])
 const admin = withSecret((await node.post('/auth/enable', {})).body.secret)
 const reader = withSecret((await node.post('/tokens', { name: 'reader', read: ['acme'] }, admin)).body.secret)
 

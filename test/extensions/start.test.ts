@@ -61,7 +61,7 @@ test('names the plugin that stops the start, and releases the data directory', a
     [route('/tenants/acme/*'), 'cannot add the route GET /tenants/acme/*'],
     [route('/v1/kv/mine'), 'has the route /v1/kv/*.'],
     [route('/first'), "already declared for route '/first'"],
-    [route('/a', { config: { role: 'reader' } }), 'has the unknown role reader'],
+    [route('/a', { config: { role: 'reader' } }), 'replace the role reader'],
     [route('/a', { config: { role: 'read' } }), 'has no :tenant parameter'],
     [route('/a', { schema: { querystring: { type: 'text' } } }), 'Failed building the validation schema'],
     [async (app) => { app.decorate('raft', {} as never) }, "'raft' has already been added"],
@@ -79,7 +79,7 @@ test('closes although a plugin fails to close, and can close twice', async (t) =
   const fail = async () => { throw new Error('stuck') }
   const node = await startNode({ env, plugins: [fp(async (app) => { app.addHook('preClose', fail).addHook('onClose', fail) })] })
   await Promise.all([node.close(), node.close()])
-  await t.rejects(fetch(node.url))
+  await t.rejects(fetch(node.url), /fetch failed/)
   await (await startNode({ env })).close()
 })
 
@@ -89,7 +89,8 @@ test('explains a wrong setting, a used port and a used data directory', async (t
   t.teardown(node.close)
   await t.rejects(startNode({ env: { CHANGEWELL_PROT: '1' } }), /Did you mean CHANGEWELL_PORT/)
   await t.rejects(startNode({ env }), { code: 'DATA_DIR_LOCKED' })
-  await t.rejects(startNode({ env: envOf(t, { CHANGEWELL_PORT: new URL(node.url).port }) }), /already in use.*CHANGEWELL_PORT/)
+  const { port } = new URL(node.url)
+  await t.rejects(startNode({ env: envOf(t, { CHANGEWELL_PORT: port }) }), /already in use.*CHANGEWELL_PORT/)
   t.equal((await fetch(`${node.url}/changes`)).status, 200)
 })
 

@@ -22,6 +22,11 @@ export async function startWith (t: Test, plugins: Plugin[], config: Partial<Con
   return { node, logs }
 }
 
+/** The bundler of the tests can rename a function. */
+export function named (name: string, plugin: Plugin): Plugin {
+  return Object.defineProperty(plugin, 'name', { value: name })
+}
+
 /** The `env` of an embedded node. */
 export function envOf (t: Test, more: Record<string, string> = {}) {
   return {

@@ -6,11 +6,11 @@ import { withSecret } from '../auth/secured.ts'
 import { matches } from '../support/matches.ts'
 import { keysPath } from '../support/node.ts'
 import { waitFor } from '../support/wait-for.ts'
-import { startWith } from './support.ts'
+import { named, startWith } from './support.ts'
 
 async function start (t: Test) {
   let changewell!: Changewell
-  const { node } = await startWith(t, [async function robot (app) { changewell = app.changewell }])
+  const { node } = await startWith(t, [named('robot', async (app) => { changewell = app.changewell })])
   const follow = (options: Parameters<Changewell['changes']>[0]) => changewell.changes(options)[Symbol.asyncIterator]()
   return { node, changewell, follow }
 }
@@ -21,7 +21,7 @@ test('gives each plugin its own name, also inside the plugins that it registers'
     app.changewell.whileLeader(() => { names.push(app.changewell.identity) })
   }
   await startWith(t, [
-    fp(async function first (app) { app.register(fp((inner) => note(inner))) }),
+    fp(named('first', async (app) => { app.register(fp((inner) => note(inner))) })),
     fp(async (app) => { await app.register(Promise.resolve({ default: note })) }, { name: 'second' }),
     async (app) => { await app.register((inner, _options, done) => { void note(inner).then(() => done()) }) },
   ])
@@ -100,14 +100,14 @@ test('ends a feed without an error when the node stops', async (t) => {
 
 test('restarts a task with a growing delay, and ends it before the plugin closes', async (t) => {
   const events: string[] = []
-  const { node, logs } = await startWith(t, [async function robot (app) {
+  const { node, logs } = await startWith(t, [named('robot', async (app) => {
     app.addHook('onClose', async () => { events.push('closed') })
     app.changewell.whileLeader(async (signal) => {
       if (events.push('started') < 3) throw new Error('no receiver')
       await once(signal, 'abort')
       events.push('aborted')
     })
-  }])
+  })])
   await waitFor(() => events.length === 3, 'the third start')
   await node.app.close()
   t.strictSame(events.slice(3), ['aborted', 'closed'])

@@ -47,7 +47,7 @@ export function ruleOf ({ method, url, config }: RouteOptions): RouteWithRule {
   const { role, tenant } = config ?? {}
   const allowed = role === undefined ? undefined : tenantOptions[role]
   if (role !== undefined && allowed === undefined) {
-    throw new Error(`route ${String(method)} ${url} has the unknown role ${role}; use ${Object.keys(tenantOptions).join(', ')}`)
+    throw new Error(`route ${String(method)} ${url} has no valid access rule; replace the role ${role} with one of ${Object.keys(tenantOptions).join(', ')}`)
   }
   if (allowed?.includes(tenant) !== true) {
     throw new Error(`route ${String(method)} ${url} has no valid access rule; set config.role (${Object.keys(tenantOptions).join(', ')}), ` +
