@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 import { isWildcard, splitAddress } from './address.ts'
-import { untilAborted, withDeadline } from './deadline.ts'
+import { untilAborted, withDeadline } from '../lib/deadline.ts'
 import { DiscoveryError, isDiscoveryError, type Provider } from './provider.ts'
 
 /** Timeout for a call. The caller repeats a failed call. */

@@ -2,7 +2,7 @@ import { lookup, Resolver } from 'node:dns/promises'
 import { isIP, type LookupFunction } from 'node:net'
 import { runBackgroundJob } from '../lib/pacing/thread-pool.ts'
 import { DiscoveryError } from './provider.ts'
-import { untilAborted, withDeadline } from './deadline.ts'
+import { untilAborted, withDeadline } from '../lib/deadline.ts'
 
 /** Functions for DNS lookups. Tests replace them. */
 export interface NameSystem {

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { RequestContext, ResponseContext, V1Lease, V1Pod, V1PodList } from '@kubernetes/client-node'
 import { CoordinationV1Api, CoreV1Api, KubeConfig, Observable, Watch } from '../../lib/kubernetes-client.ts'
-import { withDeadline } from '../deadline.ts'
+import { withDeadline } from '../../lib/deadline.ts'
 import { DiscoveryError } from '../provider.ts'
 import { toKubernetesError, KubernetesError, statusOf, type Right } from './failure.ts'
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { backoffMs, withJitter } from '../../lib/retry.ts'
-import { untilAborted } from '../deadline.ts'
+import { untilAborted } from '../../lib/deadline.ts'
 import { DiscoveryError, type DiscoveryLogger } from '../provider.ts'
 import type { Api, WatchEvent } from './api.ts'
 import { KubernetesError } from './failure.ts'

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
-import { withDeadline } from '../../discovery/deadline.ts'
+import { withDeadline } from '../../lib/deadline.ts'
 import { retry } from '../../lib/retry.ts'
 import type { Principal } from '../auth/credentials/principal.ts'
 import { callAs } from './call-api.ts'

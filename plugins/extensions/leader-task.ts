@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { FastifyInstance } from 'fastify'
-import { within } from '../../discovery/deadline.ts'
+import { within } from '../../lib/deadline.ts'
 import { repeat } from '../../lib/periodic.ts'
 import { backoffMs } from '../../lib/retry.ts'
 import type { Changewell } from './interface.ts'

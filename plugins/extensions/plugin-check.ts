@@ -1,6 +1,6 @@
 import { inspect } from 'node:util'
 import type { FastifyInstance } from 'fastify'
-import { within } from '../../discovery/deadline.ts'
+import { within } from '../../lib/deadline.ts'
 import { shortReason, type CheckAnswer, type WriteCheck } from '../write-checks/write-check.ts'
 import type { Changewell, Write } from './interface.ts'
 import { messageOf } from './plugin-error.ts'

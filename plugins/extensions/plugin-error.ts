@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { within } from '../../discovery/deadline.ts'
+import { within } from '../../lib/deadline.ts'
 
 /** Fastify's own timeout is off, because the recovery of the database can take minutes. */
 const stepSecondsMax = 30

@@ -1,7 +1,7 @@
 import { setMaxListeners } from 'node:events'
 import { get as httpGet, type IncomingMessage } from 'node:http'
 import { get as httpsGet } from 'node:https'
-import { withDeadline } from '../../discovery/deadline.ts'
+import { withDeadline } from '../../lib/deadline.ts'
 import { serialLookupWithoutTimeout } from '../../discovery/names.ts'
 import type { HealthCheck, HealthTarget } from '../../model/rollout-record.ts'
 import type { HealthResult } from '../../model/rollout/health-log.ts'

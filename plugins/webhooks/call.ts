@@ -1,6 +1,6 @@
 import { request as httpRequest, STATUS_CODES, type ClientRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
-import { withDeadline } from '../../discovery/deadline.ts'
+import { withDeadline } from '../../lib/deadline.ts'
 import { serialLookupWithoutTimeout } from '../../discovery/names.ts'
 import type { Webhook } from '../../model/types.ts'
 import { shortReason, type CheckAnswer, type WriteCheck } from '../write-checks/write-check.ts'

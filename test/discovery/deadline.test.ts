@@ -2,7 +2,7 @@ import { getEventListeners, once } from 'node:events'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { test } from 'tap'
-import { withDeadline } from '../../discovery/deadline.ts'
+import { withDeadline } from '../../lib/deadline.ts'
 import { matches } from '../support/matches.ts'
 
 const aborted = async (signal: AbortSignal): Promise<unknown> => {

@@ -2,7 +2,7 @@ import { once } from 'node:events'
 import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import type { ServerMetadata } from 'openid-client'
-import { withDeadline } from '../../../discovery/deadline.ts'
+import { withDeadline } from '../../../lib/deadline.ts'
 import { serialLookupWithoutTimeout } from '../../../discovery/names.ts'
 import { urlFault, type IssuerSettings } from './settings.ts'
 
