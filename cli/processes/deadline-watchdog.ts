@@ -40,7 +40,7 @@ require('node:readline').createInterface(process.stdin).on('close', () => end(0)
   const [id, deadlineMs] = line.split(' ')
   session = id
   clearTimeout(timer)
-  timer = setTimeout(end, deadlineMs - Number(process.hrtime.bigint()) / 1e6, 3)
+  timer = setTimeout(end, Math.max(0, deadlineMs - Number(process.hrtime.bigint()) / 1e6), 3)
 })`
 
 /** The exit code of the script after a deadline. */

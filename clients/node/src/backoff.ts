@@ -57,7 +57,7 @@ export class Backoff {
         this.#pauses.delete(shorten)
         isShort = true
         clearTimeout(timer)
-        timer = setTimeout(end, startedAt + shortDelayMs - performance.now()).unref()
+        timer = setTimeout(end, Math.max(0, startedAt + shortDelayMs - performance.now())).unref()
       }
       let timer = setTimeout(end, delayMs).unref()
       this.#pauses.add(shorten)
