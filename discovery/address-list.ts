@@ -26,7 +26,9 @@ export function completeProvider (module: string, opened: Provider): Provider {
   async function candidates (signal: AbortSignal): Promise<Candidate[]> {
     const items = await list.candidates(signal)
     const texts = Array.isArray(items) ? items.map((item) => typeof item === 'string' ? item : item?.peerAddress) : null
-    if (!texts?.every((text) => typeof text === 'string')) throw new Error('expected a list of host:port')
+    if (!texts?.every((text) => typeof text === 'string')) {
+      throw new DiscoveryError('DISCOVERY_UNAVAILABLE', `expected a list of host:port from candidates() of ${name}`)
+    }
     const lookups = mergeLookups(await Promise.all(texts.map(async (text) => {
       try {
         const entries = readJoinList(text.trim(), source)
@@ -35,8 +37,9 @@ export function completeProvider (module: string, opened: Provider): Provider {
         return { candidates: [], errors: [`${JSON.stringify(text)} is not host:port`] }
       }
     })))
-    if (lookups.candidates.length > 0 || lookups.errors.length === 0) return lookups.candidates
-    throw new DiscoveryError('DISCOVERY_UNAVAILABLE', `${lookups.errors.join('; ')} (${source})`)
+    if (lookups.candidates.length > 0) return lookups.candidates
+    const reason = lookups.errors.join('; ') || 'there is no address; to create a cluster, start once without CHANGEWELL_DISCOVERY'
+    throw new DiscoveryError('DISCOVERY_UNAVAILABLE', `${reason} (${source})`)
   }
 
   return {
@@ -48,8 +51,8 @@ export function completeProvider (module: string, opened: Provider): Provider {
     watch: (changed) => list.watch?.(changed) ?? (() => {}),
     async publish () {},
     async advertise (listening, signal) {
-      // The list can fail while a member restarts.
-      const found = listening.members.length > 0 ? [] : await candidates(signal)
+      // A member must restart while the list fails. A node that joins reports the failure later.
+      const found = listening.members.length > 0 ? [] : await candidates(signal).catch(() => [])
       const addresses = [...listening.members, ...found.map(({ peerAddress }) => peerAddress)]
       const hosts = addresses.map((address) => splitAddress(address).host)
       return await ownAddresses(listening, hosts.filter((host) => isIP(host) !== 0), source)

@@ -38,8 +38,6 @@ export async function untilAborted<Result> (work: Promise<Result>, signal: Abort
 }
 
 /** Resolves to the result of `work`, or rejects after a timeout. The work itself continues. */
-export function within<Result> (
-  ms: number, work: Promise<Result>, signal = new AbortController().signal
-): Promise<Result> {
-  return withDeadline(ms, signal, (limited) => untilAborted(work, limited))
+export function within<Result> (ms: number, work: Promise<Result>): Promise<Result> {
+  return withDeadline(ms, new AbortController().signal, (limited) => untilAborted(work, limited))
 }

@@ -20,9 +20,10 @@ export async function importUserModule (name: string): Promise<UserModule> {
   const url = isModulePath(name) ? pathToFileURL(resolve(name)).href : await findPackage(name)
   const { default: main } = await import(url ?? name).catch((error: NodeJS.ErrnoException & { url?: string }) => {
     // The message of Node.js names a file of this program as the importer.
-    if (error.code !== 'ERR_MODULE_NOT_FOUND' || (url !== null && error.url !== url)) throw error
-    const reason = url === null ? `no such package is installed in ${process.cwd()}` : `${fileURLToPath(url)} does not exist`
-    throw Object.assign(new Error(reason, { cause: error }), { isMissing: true })
+    const isMissing = ['ERR_MODULE_NOT_FOUND', 'ERR_UNSUPPORTED_DIR_IMPORT'].includes(error?.code ?? '')
+    if (!isMissing || (url !== null && error.url !== url)) throw error
+    const reason = url === null ? `no such package is installed in ${process.cwd()}` : `there is no file ${fileURLToPath(url)}`
+    throw Object.assign(new Error(reason, { cause: error }), { isMissing })
   })
   return {
     // TypeScript compiles a default export to `exports.default` in CommonJS.

@@ -170,7 +170,7 @@ export interface Problems {
   TOO_MUCH_UNCOMMITTED: { limitBytes: number }
   TOO_MANY_WAITERS: { limit: number }
   LOCK_TIMEOUT: { waitSeconds: number }
-  HOOK_FAILED: { hook: string, reason: string, plugin?: string }
+  HOOK_FAILED: { hook: string, reason: string, plugin?: string, temporary?: true }
   SCHEMA_CHECKS_BUSY: { waitSeconds: number }
   QUEUE_FULL: { setting: string, limit: number }
   WRITE_TIMEOUT: { timeoutSeconds: number, receipt?: string }

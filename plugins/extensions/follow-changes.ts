@@ -3,7 +3,7 @@ import type { FastifyInstance } from 'fastify'
 import { withDeadline } from '../../lib/deadline.ts'
 import { retry } from '../../lib/retry.ts'
 import type { Principal } from '../auth/credentials/principal.ts'
-import { callAs } from './call-api.ts'
+import { callAs, isTemporary } from './call-api.ts'
 import type { Change, Changewell } from './interface.ts'
 
 const pollSecondsMax = 30
@@ -26,8 +26,8 @@ export async function * followChanges (
     )), { maxMs: retryMsMax, signal, onFailure })
   }
 
-  function onFailure (err: Error & { statusCode?: number }, isNew: boolean): void {
-    if (err.statusCode !== 503 && err.statusCode !== 429) throw err
+  function onFailure (err: Error, isNew: boolean): void {
+    if (!isTemporary(err)) throw err
     const { identity } = principal
     if (isNew) log.info({ identity, reason: err.message }, 'feed of a plugin waits')
   }
@@ -50,5 +50,7 @@ export async function * followChanges (
     }
   } catch (error) {
     if (!signal.aborted) throw error
+    // A loop that opens the feed again must not starve the event loop.
+    await sleep(startPollMs)
   }
 }

@@ -13,9 +13,6 @@ export interface NamedPlugin {
   digest?: string
 }
 
-const missingFix = 'In CHANGEWELL_PLUGINS, start a path with ./ or /, and install a package with ' +
-  'npm install in the working directory.'
-
 /**
  * Returns the plugins of the setting, and then those of a program.
  *
@@ -38,7 +35,8 @@ export async function importPlugins (
 async function importPlugin (module: string): Promise<NamedPlugin> {
   const { main, file } = await runStep(module, 'cannot be loaded', () => (
     importUserModule(module).catch((error) => {
-      throw error?.isMissing === true ? new Error(`${error.message}. ${missingFix}`) : error
+      const fix = fixFor(module, error)
+      throw fix === null ? error : new Error(`${error.message}. ${fix}`, { cause: error })
     })))
   if (typeof main !== 'function') {
     throw new PluginError(module, 'has no function as its default export. ' +
@@ -48,6 +46,18 @@ async function importPlugin (module: string): Promise<NamedPlugin> {
   if (file === null) return { name, main }
   const digest = createHash('sha256').update(await readFile(file)).digest('hex').slice(0, 8)
   return { name, main, file, digest }
+}
+
+function fixFor (module: string, error: { isMissing?: true, code?: string }): string | null {
+  if (error?.isMissing === true) {
+    return isModulePath(module)
+      ? 'In CHANGEWELL_PLUGINS, name a file with its extension.'
+      : 'Install it there with npm install, or start a path with ./ in CHANGEWELL_PLUGINS.'
+  }
+  if (!(error instanceof SyntaxError) && error?.code !== 'ERR_UNKNOWN_FILE_EXTENSION') return null
+  if (/\.[cm]?ts$/.test(module)) return 'Compile it to JavaScript first.'
+  // Node.js reports the place of a syntax error only if nothing catches it.
+  return `To see the line, run: node --import ${module} --eval 0`
 }
 
 function nameOfFile (path: string): string {

@@ -1,13 +1,14 @@
-import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import { Problem } from '../../model/problem.ts'
-import { anonymous, type Principal } from '../auth/credentials/principal.ts'
+import type { Principal } from '../auth/credentials/principal.ts'
 import { callAs } from './call-api.ts'
 import { followChanges } from './follow-changes.ts'
-import type { Caller, Changewell } from './interface.ts'
+import type { Changewell } from './interface.ts'
 import { runWhileLeader } from './leader-task.ts'
 import { pluginCheck } from './plugin-check.ts'
 import { registerPlugin } from './register-plugin.ts'
+import { addRequestCaller } from './request-caller.ts'
 import { watchHooks } from './watch-hooks.ts'
 
 type Options = Pick<Changewell, 'env'>
@@ -16,9 +17,7 @@ type Options = Pick<Changewell, 'env'>
 async function extensions (app: FastifyInstance, { env }: Options): Promise<void> {
   const { plugins } = app.extensions
   if (plugins.length === 0) return
-  app.decorateRequest('changewell', {
-    getter (this: FastifyRequest) { return callerOf(app, this) },
-  })
+  addRequestCaller(app)
   // A pipelined write could otherwise overtake one that waits in the hook of a plugin.
   app.addHook('onRequest', (_request, { raw: response }, next) => {
     if (response.socket === null) response.once('socket', () => process.nextTick(next))
@@ -34,7 +33,12 @@ async function extensions (app: FastifyInstance, { env }: Options): Promise<void
   watchHooks(app)
 
   const taskStops: Array<() => Promise<void>> = []
-  app.addHook('preClose', stopTasks).addHook('onClose', stopTasks)
+  app.addHook('preClose', stopTasks)
+  // Runs after the hooks of the plugins, and before the database closes.
+  app.addHook('onClose', async () => {
+    app.extensions.isListening = false
+    await stopTasks()
+  })
   for (const plugin of plugins) {
     await registerPlugin(app, plugin, interfaceFor(plugin.name))
     app.log.info({ plugin: plugin.name, file: plugin.file }, 'plugin loaded')
@@ -58,20 +62,6 @@ async function extensions (app: FastifyInstance, { env }: Options): Promise<void
       },
       whileLeader (task) { taskStops.push(runWhileLeader(app, plugin, task)) },
     }
-  }
-}
-
-function callerOf (app: FastifyInstance, request: FastifyRequest): Caller {
-  const { caller, id, ip, host, protocol, traceparent } = request
-  const headers = {
-    'x-request-id': id,
-    ...traceparent !== null && { traceparent },
-    // An open route has not passed the check against DNS rebinding.
-    ...caller === null && protocol === 'http' && { host },
-  }
-  return {
-    identity: app.access.of(request).identity,
-    call: callAs(app, { principal: caller?.principal ?? anonymous, remoteAddress: ip, headers }),
   }
 }
 

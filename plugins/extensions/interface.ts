@@ -2,6 +2,8 @@
  * The types of `changewell/plugin`. Every later release keeps each name in this file, which
  * test/compatibility/interface.test.ts checks. The file imports nothing from the node.
  */
+// Adds `summary`, `tags` and the other fields of OpenAPI to the schemas of routes.
+/// <reference types="@fastify/swagger" preserve="true" />
 import type { FastifyPluginAsync } from 'fastify'
 import type { Registry } from 'prom-client'
 
@@ -34,7 +36,7 @@ export interface Caller {
    *
    * @param path with the query; encode each name in it with `encodeURIComponent`
    * @param body sent as JSON, unless it is a `Buffer`
-   * @returns the parsed JSON of the response, or its text if it has another type
+   * @returns the parsed JSON of the response, a string for `text/*`, or else a `Buffer`
    * @throws an error with the `code` and the `statusCode` of an error response
    */
   readonly call: <Body = unknown>(

@@ -18,6 +18,7 @@ const stopMsMax = 5000
 export function runWhileLeader (
   { extensions, log, raft }: FastifyInstance, plugin: string, task: Task
 ): () => Promise<void> {
+  if (typeof task !== 'function') throw new TypeError('whileLeader needs a function')
   const currentTerm = (): number | undefined => (
     extensions.isListening && !extensions.closing.aborted ? raft.leaderTime?.term : undefined)
 
@@ -27,7 +28,7 @@ export function runWhileLeader (
       try {
         return await task(signal)
       } catch (err) {
-        if (signal.aborted || extensions.closing.aborted) return
+        if (signal.aborted) return
         if (performance.now() - start > delayMsMax) failures = 0
         const delayMs = backoffMs(failures, delayMsMin, delayMsMax)
         log.error({ plugin, err, delayMs }, 'task of a plugin failed, restarting')
@@ -40,7 +41,7 @@ export function runWhileLeader (
     const term = currentTerm()
     if (term === undefined) return
     const leading = new AbortController()
-    const running = runUntilDone(leading.signal)
+    const running = runUntilDone(AbortSignal.any([leading.signal, extensions.closing]))
     while (currentTerm() === term) await sleep(tickMs)
     leading.abort()
     await within(stopMsMax, running)

@@ -1,31 +1,52 @@
 import { inspect } from 'node:util'
 import type { FastifyInstance } from 'fastify'
-import { within } from '../../lib/deadline.ts'
+import { FairSemaphore } from '../fairness/fair-semaphore.ts'
 import { shortReason, type CheckAnswer, type WriteCheck } from '../write-checks/write-check.ts'
+import { isTemporary } from './call-api.ts'
 import type { Changewell, Write } from './interface.ts'
 import { messageOf } from './plugin-error.ts'
 
 /** The default timeout of a validation hook. */
 const timeoutMsMax = 2000
 
+/** The runs of a check share one thread, so the writes of one caller could make all time out. */
+const turns = 64
+
+const noTurn: CheckAnswer = {
+  result: 'failed', reason: 'too many of your writes wait for it', temporary: true,
+}
+
 /** Converts the arguments of the public `addWriteCheck`. */
 export function pluginCheck (
-  { config, log }: FastifyInstance,
+  { config, extensions, log }: FastifyInstance,
   plugin: string,
   ...[name, check]: Parameters<Changewell['addWriteCheck']>
 ): WriteCheck {
   if (typeof name !== 'string' || typeof check !== 'function') {
     throw new TypeError('addWriteCheck needs a name and a function')
   }
-  // An automatic undo continues after this time, and must still commit.
-  const timeoutMs = Math.min(timeoutMsMax, config.writeTimeoutSeconds * 1000 / 2)
+  // An automatic undo can wait this long for a turn and again for a result, and must still commit.
+  const timeoutMs = Math.min(timeoutMsMax, config.writeTimeoutSeconds * 1000 / 4)
+  const late: CheckAnswer = { result: 'failed', reason: `no result within ${timeoutMs} ms` }
+  const running = new FairSemaphore({ turns, resource: 'checks', waitSeconds: timeoutMs / 1000 })
 
   async function run (payload: Buffer): Promise<CheckAnswer> {
+    let timer: NodeJS.Timeout | undefined
+    const timeout = new Promise<CheckAnswer>((resolve) => {
+      timer = setTimeout(resolve, timeoutMs, late).unref()
+    })
     try {
-      return answerOf(await check(JSON.parse(payload.toString()) as Write))
+      const result = check(JSON.parse(payload.toString()) as Write)
+      return await Promise.race([Promise.resolve(result).then(answerOf), timeout])
     } catch (err) {
+      const reason = shortReason(messageOf(err))
+      // The queue sends writes from the first hook of the start until the last one of the stop.
+      const isServing = extensions.isListening && !extensions.closing.aborted
+      if (!isServing || isTemporary(err)) return { result: 'failed', reason, temporary: true }
       log.error({ plugin, err }, 'check of a plugin threw an error')
-      return { result: 'failed', reason: shortReason(messageOf(err)) }
+      return { result: 'failed', reason }
+    } finally {
+      clearTimeout(timer)
     }
   }
 
@@ -33,8 +54,8 @@ export function pluginCheck (
     name,
     plugin,
     onFailure: 'fail-closed',
-    ask: (payload, signal) => within(timeoutMs, run(payload), signal)
-      .catch(() => ({ result: 'failed', reason: `no result within ${timeoutMs} ms` })),
+    ask: (payload, signal, owner) => (
+      running.run(owner, () => signal.aborted ? noTurn : run(payload)).catch(() => noTurn)),
   }
 }
 

@@ -33,14 +33,21 @@ export async function runStep<Result> (
     return await within(stepSecondsMax * 1000, step())
   } catch (error) {
     if (error instanceof PluginError) throw error
-    throw new PluginError(plugin, `${fault}: ${messageOf(error)}`, error)
+    throw new PluginError(plugin, `${fault}: ${messageOf(error)}${placeOf(error)}`, error)
   }
 }
 
+/** The message of a mistake such as an unknown variable is useless without its line. */
+function placeOf (error: unknown): string {
+  if (!(error instanceof TypeError || error instanceof ReferenceError)) return ''
+  const frame = /^ +(at .*)/m.exec(error.stack ?? '')?.[1]
+  return frame === undefined || 'code' in error ? '' : `, ${frame}`
+}
+
 /** Like Fastify, waits for a callback if the function has one more parameter, or for its result. */
-export async function finish (code: Function, self: unknown, args: unknown[]): Promise<void> {
+export async function finish (code: Function, self: unknown, args: unknown[]): Promise<unknown> {
   if (code.length <= args.length) return await code.apply(self, args)
-  await new Promise<void>((resolve, reject) => {
+  return await new Promise<void>((resolve, reject) => {
     const result = code.call(self, ...args, (error?: Error) => error ? reject(error) : resolve())
     if (result instanceof Promise) result.then(resolve, reject)
   })

@@ -16,6 +16,7 @@ export async function registerPlugin (
   const ownRoot = new Proxy(root, {
     get: (_root, key) => key === 'changewell' ? changewell : Reflect.get(root, key),
   })
+  const own = (instance: FastifyInstance): FastifyInstance => instance === root ? ownRoot : instance
 
   /** Fastify accepts a function, a module, or the promise of a module. */
   function bind (plugin: any): unknown {
@@ -23,8 +24,11 @@ export async function registerPlugin (
     if (typeof plugin !== 'function') return plugin?.default ? bind(plugin.default) : plugin
     const bound = async (instance: FastifyInstance, options: unknown): Promise<void> => {
       if (instance !== root) Object.defineProperty(instance, 'changewell', { value: changewell })
-      const app = instance === root ? ownRoot : instance
-      await runStep(name, 'failed to start', () => finish(plugin, undefined, [app, options]))
+      const start = (): Promise<unknown> => finish(plugin, undefined, [own(instance), options])
+      const result = await runStep(name, 'failed to start', start)
+      if (plugin === main && typeof result === 'function') {
+        throw new PluginError(name, 'returns a function. Export the plugin, not its factory.')
+      }
     }
     Object.defineProperty(bound, 'name', { value: plugin.name || name })
     // Copies the marks of `fastify-plugin`.
@@ -33,7 +37,10 @@ export async function registerPlugin (
 
   extensions.loading = name
   root.register = function (this: FastifyInstance, plugin: unknown, options?: unknown) {
-    return Reflect.apply(register, this, [bind(plugin), options])
+    const ownOptions = typeof options === 'function'
+      ? (parent: FastifyInstance) => options(own(parent))
+      : options
+    return Reflect.apply(register, this, [bind(plugin), ownOptions])
   }
   try {
     await root.register(main as () => Promise<void>)
@@ -43,5 +50,10 @@ export async function registerPlugin (
   } finally {
     extensions.loading = null
     root.register = register
+  }
+  // With such a listener, Node.js keeps all requests with the header `Upgrade` from the routes.
+  if (root.server.listenerCount('upgrade') > 0) {
+    throw new PluginError(name, 'listens for "upgrade", which would break the WebSockets of ' +
+      'the feed. Open a server of your own for WebSockets.')
   }
 }

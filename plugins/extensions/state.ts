@@ -22,7 +22,7 @@ export interface Extensions {
 
 /**
  * Has the hooks for the plugins of users that must run before those of the node: a route gets its
- * role before `auth` reads it, and a task stops before the API refuses its calls.
+ * role before `auth` reads it, and a task stops before the leadership moves.
  */
 async function extensionState (
   app: FastifyInstance, { plugins }: Pick<Extensions, 'plugins'>

@@ -6,22 +6,33 @@ import { forClients, requestPhases, watchingRoutes } from './shared-hooks.ts'
 export function watchHooks (root: FastifyInstance): void {
   const { addHook, extensions, log } = root
   const reported = new Set<string>()
+  const withOwnHooks = new Set<string>()
+  root.addHook('onReady', async () => {
+    for (const plugin of withOwnHooks) {
+      if (extensions.routes.list.some(({ config }) => config!.plugin === plugin)) continue
+      log.warn({ plugin }, 'hooks of a plugin apply to no route, wrap it with fastify-plugin')
+    }
+  })
 
   root.addHook = function (this: FastifyInstance, phase: string, hook: unknown) {
     const plugin = extensions.loading
     const isEncapsulated = Object.prototype.isPrototypeOf.call(root, this)
     if (plugin !== null && typeof hook === 'function') {
-      const limited = withTimeout(plugin, phase, hook)
+      if (isEncapsulated && [...requestPhases, 'onRoute'].includes(phase)) withOwnHooks.add(plugin)
+      const limited = withTimeout(this, plugin, phase, hook)
       hook = isEncapsulated ? limited : share(plugin, phase, limited)
     }
     return Reflect.apply(addHook, this, [phase, hook])
   }
 
-  function withTimeout (plugin: string, phase: string, hook: Function): Function {
+  function withTimeout (
+    app: FastifyInstance, plugin: string, phase: string, hook: Function
+  ): Function {
+    if (phase === 'onListen') return hook.bind(app)
     if (!['onReady', 'preClose', 'onClose'].includes(phase)) return hook
-    return async function (this: FastifyInstance) {
-      const args = phase === 'onClose' ? [this] : []
-      await runStep(plugin, `failed in ${phase}`, () => finish(hook, this, args)).catch((err) => {
+    return async () => {
+      const args = phase === 'onClose' ? [app] : []
+      await runStep(plugin, `failed in ${phase}`, () => finish(hook, app, args)).catch((err) => {
         if (phase === 'onReady') throw err
         // The node must still close its listeners and its database.
         log.error({ plugin, err }, 'plugin failed to close')

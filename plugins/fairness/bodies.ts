@@ -26,6 +26,9 @@ const smallBytesMax = 2048
 /** Memory for a chunk or a parsed JSON value, in addition to its text. */
 export const objectBytes = 128
 
+/** JSON needs up to this many times the size of its text. */
+const parsedFactorMax = 24
+
 /** The memory that one request body counts for. */
 export class BodyMemory {
   readonly #limit: FairLimit
@@ -83,10 +86,8 @@ export function limitBodies (app: FastifyInstance): void {
   })
 
   app.addHook('preHandler', (request, _reply, next) => {
-    const { body, bodyMemory } = request
-    // The parser of a user's plugin can return a body of any depth, or one that contains itself.
-    if (bodyMemory === null || request.routeOptions.config.plugin !== undefined) return next()
-    next(bodyMemory.resize(bodyMemory.bytes + objectBytes * countValues(body)) ?? undefined)
+    const { bodyMemory } = request
+    next(bodyMemory?.resize(parsedBytesOf(request, bodyMemory.bytes)) ?? undefined)
   })
 
   app.addHook('onSend', (request, _reply, _payload, next) => {
@@ -121,6 +122,12 @@ function countChunks (payload: Readable, memory: BodyMemory): void {
     // The parser then drops its chunks, and sends the problem.
     if (payload.listenerCount('error') > 0) payload.emit('error', problem)
   })
+}
+
+function parsedBytesOf (request: FastifyRequest, textBytes: number): number {
+  if (request.routeOptions.config.plugin === undefined) return textBytes + objectBytes * countValues(request.body)
+  // The parser of a user's plugin can return a body of any depth, or one that contains itself.
+  return mediaTypeOf(request).endsWith('json') ? textBytes * parsedFactorMax : textBytes
 }
 
 /** Counts the parsed values of a body. Buffers, streams and the values of keys count once. */

@@ -47,10 +47,15 @@ interface Item extends QueuedWrite {
   number: number
   bytes: number
   owner: string
+  /** The attempts in which the check of a plugin has failed. */
+  pluginFaults: number
 }
 
 /** Delay before a write is sent again. This delay does not include the wait for a leader. */
 const retryMs = 200
+
+/** A plugin that always fails for one write must not block the later ones. One failure can be due to an election. */
+const pluginFaultsMax = 3
 
 const sentPollMs = 10
 
@@ -183,7 +188,7 @@ export class Queue {
 
   #push (number: number, bytes: number, write: QueuedWrite): void {
     const owner = ownerOf(this.#options.database, write.draft.author)
-    this.#items.push({ ...write, number, bytes, owner, queuedAt: performance.now() })
+    this.#items.push({ ...write, number, bytes, owner, queuedAt: performance.now(), pluginFaults: 0 })
     this.#count(owner, 1, bytes)
     this.#bytes += bytes
   }
@@ -239,7 +244,8 @@ export class Queue {
    * Proposes the write. If its token has ended, or a schema or a hook rejects it, proposes a `reject` command, which
    * stores the rejection. The receipt then reports the reason, and delayed duplicates of the write have no effect.
    */
-  async #propose ({ draft, origin, queuedAt }: Item): Promise<Outcome> {
+  async #propose (item: Item): Promise<Outcome> {
+    const { draft, origin, queuedAt } = item
     const { raft, log, authorProblem } = this.#options
     const reject = (problem: Problem): Promise<Outcome> => {
       log.info({ err: problem, ...origin }, 'queued write rejected')
@@ -251,7 +257,10 @@ export class Queue {
     try {
       return await raft.propose(draft, { ...origin, queuedAt })
     } catch (error) {
-      if (!isFinalRefusal(error)) throw error
+      if (!(error instanceof Problem)) throw error
+      if (isPluginFault(error)) item.pluginFaults++
+      const isFinal = isPluginFault(error) ? item.pluginFaults >= pluginFaultsMax : finalCodes.includes(error.code)
+      if (!isFinal) throw error
       return await reject(error)
     }
   }
@@ -278,11 +287,8 @@ const finalCodes = [
   'WRITE_REJECTED', 'SCHEMA_VIOLATED', 'SCHEMA_TOO_SLOW', 'INVALID_SCHEMA', 'TENANT_NOT_FOUND', 'TENANT_RENAMED', 'SHARE_EXCEEDED',
 ]
 
-function isFinalRefusal (error: unknown): error is Problem {
-  if (!(error instanceof Problem)) return false
-  // A plugin that throws for one write would otherwise block all later writes in the queue.
-  const isPluginFault = error.code === 'HOOK_FAILED' && 'plugin' in error.params
-  return isPluginFault || finalCodes.includes(error.code)
+function isPluginFault ({ code, params }: Problem): boolean {
+  return code === 'HOOK_FAILED' && 'plugin' in params && !('temporary' in params)
 }
 
 function reasonOf (error: Error): string {

@@ -183,17 +183,17 @@ export class WriteValidator {
     const { draft } = write
     const calls = new AbortController()
     const owner = this.#options.ownerOf(draft.author)
-    let bytes = 0
     let isSettled = false
     const settle = (respond: () => void): void => {
       if (isSettled) return
       isSettled = true
       this.#pending.delete(write)
-      this.#bytes.remove(owner, bytes)
-      calls.abort()
       respond()
     }
-    const refuse = (problem: Problem | null): void => settle(() => write.refuse(problem))
+    const refuse = (problem: Problem | null): void => settle(() => {
+      calls.abort()
+      write.refuse(problem)
+    })
     this.#pending.set(write, refuse)
     this.#sweep ??= setInterval(() => this.#refuseUnwanted(), sweepMs).unref()
     const isCaughtUp = known !== null ||
@@ -211,18 +211,20 @@ export class WriteValidator {
     if (!this.#bytes.hasRoom(owner, payloadBytes)) {
       return refuse(new Problem('TOO_MUCH_UNCOMMITTED', { limitBytes: bytesMax }))
     }
-    bytes = payloadBytes
-    this.#bytes.add(owner, bytes)
+    this.#bytes.add(owner, payloadBytes)
     const identities = identitiesOf(draft)
     // A retry returns the outcome of the first attempt, even if a check would now decide
     // differently.
     if (identities.length > 0 && await this.#options.hasOutcome(identities).catch(() => false)) {
+      this.#bytes.remove(owner, payloadBytes)
       return settle(() => write.pass())
     }
     await Promise.all([...payloads].map(async ([check, payload]) => {
       const problem = await this.#runCheck(check, payload, write, calls.signal)
       if (problem !== null) refuse(problem)
     }))
+    // A check that waits for its turn keeps the payload of a refused write.
+    this.#bytes.remove(owner, payloadBytes)
     settle(passUnlessChanged)
   }
 
@@ -233,16 +235,17 @@ export class WriteValidator {
     { draft, requestId }: Pick<PendingWrite, 'draft' | 'requestId'>,
     signal: AbortSignal
   ): Promise<Problem | null> {
-    const { onCalled, onFailed } = this.#options
+    const { onCalled, onFailed, ownerOf } = this.#options
     const { name, plugin, onFailure } = check
     const start = performance.now()
-    const answer = await check.ask(payload, signal)
+    const answer = await check.ask(payload, signal, ownerOf(draft.author))
     // The write was already refused, for example by another check.
     if (signal.aborted) return null
     onCalled?.({ hook: name, result: answer.result, seconds: (performance.now() - start) / 1000 })
     if (answer.result === 'passed') return null
-    const facts = { hook: name, reason: answer.reason, ...plugin !== undefined && { plugin } }
-    if (answer.result === 'rejected') return new Problem('WRITE_REJECTED', facts)
+    const { result, ...details } = answer
+    const facts = { hook: name, ...details, ...plugin !== undefined && { plugin } }
+    if (result === 'rejected') return new Problem('WRITE_REJECTED', facts)
     // A faulty plugin must not keep a bad value in effect. Only a restart would remove its check.
     const isRescue = plugin !== undefined && draft.attribution?.review?.automatic === true
     const isRefused = onFailure === 'fail-closed' && !isRescue

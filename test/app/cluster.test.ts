@@ -5,6 +5,7 @@ import { test } from 'tap'
 import { clusterCertificates } from '../../cli/certificates/cluster-certificates.ts'
 import { CertificateStore } from '../../cli/certificates/certificate-store.ts'
 import { issue } from '../../cli/certificates/issue.ts'
+import { example } from '../extensions/support.ts'
 import { program } from '../support/build.ts'
 import { days } from '../support/certificates.ts'
 import { matches } from '../support/matches.ts'
@@ -15,7 +16,8 @@ import { run, start } from './command.ts'
 
 test('starts three nodes with TLS, and stops them on Ctrl-C', async (t) => {
   const dir = tempDir(t)
-  const { waitForOutput, child, ended } = start(t, ['cluster', '--dir', dir, '--port', '0'])
+  const plugins = { CHANGEWELL_PLUGINS: await example(t, 'owner.mjs') }
+  const { waitForOutput, child, ended } = start(t, ['cluster', '--dir', dir, '--port', '0'], plugins)
   const output = await waitForOutput(/Press Ctrl-C to stop/)
   const ports = [...output.matchAll(/^node-\d {2}https:\/\/127\.0\.0\.1:(\d+)$/gm)].map(([, port]) => Number(port))
   t.equal(ports.length, 3)
@@ -26,6 +28,7 @@ test('starts three nodes with TLS, and stops them on Ctrl-C', async (t) => {
     return body.members.length === 3 && body.members.every((member: { state: string }) => member.state === 'voter')
   }, 'three voters', 60)
   matches(t, await ask(ports[2]!, '/changes', { ...options, method: 'POST', body: { data: 'hello' } }), { status: 201 })
+  t.equal((await ask(ports[2]!, '/owner/hello', options)).status, 200)
   // Runs the member commands over HTTPS.
   const [ca, own, ownKey] = ['ca.pem', 'admin.pem', 'admin.key'].map((file) => join(dir, 'certs', file))
   const lead = (port: number, ...more: string[]) => (

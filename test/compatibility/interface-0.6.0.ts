@@ -27,7 +27,7 @@ export async function useInterface (env: NodeOptions['env']): Promise<Record<str
     })
     addWriteCheck('async', async ({ then }) => then[0]?.type === 'delete' ? { reason: 'kept' } : undefined)
     for (const role of ['open', 'any', 'read', 'write', 'admin', 'metrics', 'audit'] as const) {
-      app.get(`/plugins/${role}/:tenant`, { config: { role } }, async (request) => {
+      app.get(`/plugins/${role}/:tenant`, { config: { role }, schema: { summary: role } }, async (request) => {
         const caller: Caller = request.changewell
         const { code, statusCode } = await caller.call('DELETE', '/tenants/t/collections/c/keys/k').catch((error) => error) as Record<string, unknown>
         return [caller.identity, code, statusCode]

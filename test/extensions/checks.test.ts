@@ -1,5 +1,6 @@
 import t from 'tap'
 import type { Changewell, Write } from '../../plugins/extensions/interface.ts'
+import { withSecret } from '../auth/secured.ts'
 import { Service } from '../rollouts/service.ts'
 import { containing, matches } from '../support/matches.ts'
 import { keysPath } from '../support/node.ts'
@@ -123,3 +124,48 @@ for (const [name, fault] of Object.entries(faults)) {
     matches(t, seen, [{ automatic: true }])
   })
 }
+
+t.test('keeps a queued write for which a check fails only twice', async (t) => {
+  let attempts = 0
+  check = () => ++attempts <= 2 ? faults.throws() : undefined
+  t.equal((await outcomeOf(await node.post('/changes?ack=queue', change))).state, 'committed')
+})
+
+t.test('keeps a queued write for which a check fails because the node stops', async (t) => {
+  let failures = 0
+  const { node: stopping } = await startWith(t, [async (app) => {
+    let onClosed!: () => void
+    const closed = new Promise<void>((resolve) => { onClosed = resolve })
+    app.changewell.addWriteCheck('pool', async ({ then }) => {
+      if (then[0]!.key === undefined) return
+      await closed
+      throw new Error(`the pool is closed (${++failures})`)
+    })
+    app.addHook('onClose', async () => {
+      onClosed()
+      await waitFor(() => failures > 3, 'more attempts than a faulty check gets')
+    })
+  }], { shutdownSeconds: 1 })
+  await stopping.post('/changes?ack=queue', change)
+  await stopping.app.close()
+  const { node: restarted } = await startWith(t, [], { dataDir: stopping.app.config.dataDir })
+  await t.resolves(waitFor(async () => (await restarted.get(`${keysPath}/a`)).status === 200, 'the write'))
+})
+
+t.test('limits the checks that run for one caller, and starts that of another', async (t) => {
+  const authors: unknown[] = []
+  let release!: () => void
+  const released = new Promise<void>((resolve) => { release = resolve })
+  const { node } = await startWith(t, [async ({ changewell }) => changewell.addWriteCheck('slow', async ({ author }) => {
+    authors.push(author)
+    if (author === 'token:greedy') await released
+  })])
+  const admin = withSecret((await node.post('/auth/enable', {})).body.secret)
+  const greedy = withSecret((await node.post('/tokens', { name: 'greedy', write: ['acme'] }, admin)).body.secret)
+  const writes = Array.from({ length: 300 }, (_, key) => node.put(`${keysPath}/${key}`, { data: 1 }, greedy))
+  await waitFor(() => authors.length > 32, 'the first checks')
+  t.equal((await node.post('/changes', change, admin)).status, 201)
+  t.ok(authors.indexOf('token:admin') < 200, 'overtakes the waiting writes')
+  release()
+  await Promise.all(writes)
+})

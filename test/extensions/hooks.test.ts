@@ -138,3 +138,18 @@ test('records each read in the documented audit log', async (t) => {
   matches(t, reads, paths.map((path) => ({ identity: 'token:admin', path })))
   t.notOk(log.includes(secret))
 })
+
+test('sends the body with which a hook refuses a request', async (t) => {
+  const { node } = await startWith(t, [fp(async (app) => {
+    app.addHook('onRequest', async ({ method }, reply) => method === 'GET' ? reply.code(403).send({ error: 'VPN' }) : undefined)
+  })])
+  matches(t, await connectionTo(t, node.url)('/tenants'), { status: 403, text: '{"error":"VPN"}' })
+})
+
+test('warns about hooks that apply to no route', async (t) => {
+  const { logs } = await startWith(t, [
+    named('forgot', async (app) => { await app.register(rateLimit) }),
+    named('own', async (app) => { app.addHook('onRequest', async () => {}).get('/own', async () => 1) }),
+  ])
+  matches(t, logs.filter(({ msg }) => msg.includes('wrap it with fastify-plugin')), [{ plugin: 'forgot' }])
+})

@@ -3,6 +3,7 @@ import t from 'tap'
 import { withSecret } from '../auth/secured.ts'
 import { containing, matches } from '../support/matches.ts'
 import { keysPath } from '../support/node.ts'
+import { waitFor } from '../support/wait-for.ts'
 import { connectionTo, named, startWith } from './support.ts'
 
 const { node, logs } = await startWith(t, [named('shop', async (app) => {
@@ -13,6 +14,8 @@ const { node, logs } = await startWith(t, [named('shop', async (app) => {
   app.get('/shop/open', { config: { role: 'open' } }, ({ changewell }) => changewell.call('GET', '/tenants/acme'))
   app.get('/tenants/:tenant/shop', { config: { role: 'read' } }, async ({ changewell: { identity } }) => ({ identity }))
   app.post('/shop/orders', { ...any, schema: { summary: 'Order', body: { $ref: 'Order#' } } }, async ({ body }) => body)
+  app.get('/shop/poll', any, ({ changewell }) => changewell.call('GET', '/changes?since=now&block=300'))
+  app.post('/shop/memory', any, async ({ bodyMemory }) => ({ bytes: bodyMemory!.bytes }))
   app.post('/shop/files', any, async () => 'ok')
   app.post<{ Body: object }>('/shop/errors', any, async ({ body }) => { throw Object.assign(new Error('Too fast'), body) })
   app.get('/shop/gone', any, (_request, reply) => reply.code(410).send(new Error('Sold out')))
@@ -89,4 +92,26 @@ t.test('adds the routes to the OpenAPI document', async (t) => {
   })
   t.equal(components.schemas.Order.type, 'object')
   t.ok(paths['/shop/plain'].get)
+})
+
+t.test('serves the OpenAPI document if Swagger cannot resolve the schema of a plugin', async (t) => {
+  const { node, logs } = await startWith(t, [named('refs', async (app) => {
+    app.addSchema({ $id: 'http://localhost/s.json', definitions: { a: { type: 'object' } } })
+    app.get('/refs', { schema: { querystring: { $ref: 'http://localhost/s.json#/definitions/a' } } }, async () => 1)
+  })])
+  t.ok((await node.get('/openapi.json')).body.paths['/refs'])
+  matches(t, logs.at(-1), { plugins: ['refs'] })
+})
+
+t.test('counts the memory of a parsed body for the share of its caller', async (t) => {
+  const { bytes } = (await node.post('/shop/memory', Array(10_000).fill({}), reader)).body
+  t.ok(bytes >= 10_000 * 64, `${bytes} bytes for 10,000 objects`)
+})
+
+t.test('ends a read for a client that has left', async (t) => {
+  const client = new AbortController()
+  fetch(`${node.url}/shop/poll`, { headers: reader, signal: client.signal }).catch(() => {})
+  await waitFor(() => node.app.feed.waiters.size === 1, 'the long poll')
+  client.abort()
+  await t.resolves(waitFor(() => node.app.feed.waiters.size === 0, 'its end'))
 })

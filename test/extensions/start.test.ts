@@ -33,12 +33,21 @@ test('loads paths, CommonJS and the packages of the working directory', async (t
 })
 
 test('exits with one line about a faulty module, before it creates any data', async (t) => {
-  const files = { 'named.mjs': 'export const owner = 1', 'needs.mjs': 'import "left-out"', 'good.mjs': 'export default () => {}' }
+  const files = {
+    'named.mjs': 'export const owner = 1',
+    'needs.mjs': 'import "left-out"',
+    'good.mjs': 'export default () => {}',
+    'syntax.mjs': 'const a = {;',
+    'typo.mjs': '\nunknown()',
+  }
   const cases = {
-    './missing.mjs': /^changewell: plugin \.\/missing.mjs cannot be loaded: \S+missing.mjs does not exist\. .*\n$/,
+    './missing.mjs': /^changewell: plugin \.\/missing.mjs cannot be loaded: there is no file \S+missing.mjs\. .*\n$/,
     'good.mjs': /^changewell: plugin good.mjs cannot be loaded: no such package .* start a path with \.\/.*\n$/,
     './needs.mjs': /^changewell: plugin \.\/needs.mjs cannot be loaded: Cannot find package 'left-out'.*\n$/,
     './named.mjs': /^changewell: plugin \.\/named.mjs has no function as its default export.*\n$/,
+    './syntax.mjs': /To see the line, run: node --import \.\/syntax.mjs --eval 0\n$/,
+    './typo.mjs': /unknown is not defined, at .*typo.mjs:2:1\n$/,
+    './': /there is no file .* name a file with its extension\.\n$/,
     './good.mjs,./good.mjs': /^changewell: plugin good is listed twice.*\n$/,
   }
   for (const [plugins, stderr] of Object.entries(cases)) {
@@ -56,6 +65,8 @@ test('names the plugin that stops the start, and releases the data directory', a
     [fail, 'failed to start: no licence'],
     [async (app) => { app.register(async () => await fail()) }, 'failed to start: no licence'],
     [async (app) => { app.addHook('onReady', fail) }, 'failed in onReady: no licence'],
+    [(() => fail) as never, 'Export the plugin, not its factory.'],
+    [async (app) => { app.server.on('upgrade', () => {}) }, 'would break the WebSockets'],
     [route('/changes'), 'cannot add the route GET /changes, because the node has the route /changes.'],
     [route('/tenants/:id'), 'has the route /tenants/:tenant.'],
     [route('/tenants/acme/*'), 'cannot add the route GET /tenants/acme/*'],

@@ -1,4 +1,5 @@
 import { once } from 'node:events'
+import { gunzipSync } from 'node:zlib'
 import fp from 'fastify-plugin'
 import { test, type Test } from 'tap'
 import type { Changewell } from '../../plugins/extensions/interface.ts'
@@ -92,10 +93,11 @@ test('fails if the history no longer has the next change', async (t) => {
 })
 
 test('ends a feed without an error when the node stops', async (t) => {
-  const { node, follow } = await start(t)
+  const { node, follow, changewell } = await start(t)
   const next = follow({ since: 2 }).next()
   await node.app.close()
   t.equal((await next).done, true)
+  await t.rejects(changewell.call('GET', '/tenants'), /the node is closed/)
 })
 
 test('restarts a task with a growing delay, and ends it before the plugin closes', async (t) => {
@@ -112,4 +114,35 @@ test('restarts a task with a growing delay, and ends it before the plugin closes
   await node.app.close()
   t.strictSame(events.slice(3), ['aborted', 'closed'])
   matches(t, logs.filter(({ level }) => level >= 50), [200, 400].map((delayMs) => ({ plugin: 'robot', delayMs, err: { message: 'no receiver' } })))
+})
+
+test('stops a task that reopens its feed, and accepts calls until the plugin has closed', async (t) => {
+  let opened = 0
+  let saved: unknown
+  const { node } = await startWith(t, [async (app) => {
+    const { call, changes, whileLeader } = app.changewell
+    app.addHook('onClose', async () => { saved = await call('PUT', `${keysPath}/last`, { data: 1 }) })
+    whileLeader(async (signal) => {
+      while (!signal.aborted && ++opened < 100) for await (const change of changes({ since: 0 })) app.log.debug(change)
+    })
+  }])
+  await waitFor(() => opened === 1, 'the task')
+  await node.app.close()
+  matches(t, { opened, saved }, { opened: 1, saved: { revision: 3 } })
+})
+
+test('has the interface in the options and the hooks of a plugin with fastify-plugin', async (t) => {
+  const names: string[] = []
+  await startWith(t, [fp(named('shared', async (app) => {
+    await app.register(fp(async () => {}), (parent) => ({ count: names.push(parent.changewell.identity) }))
+    app.addHook('onReady', async function () { names.push(this.changewell.identity) })
+    app.addHook('onListen', async function () { names.push(this.changewell.identity) })
+  }))])
+  t.strictSame(names, Array(3).fill('plugin:shared'))
+})
+
+test('returns a binary response as bytes, and refuses a stream', async (t) => {
+  const { changewell: { call } } = await start(t)
+  t.match(gunzipSync(await call<Buffer>('GET', '/backup')).toString(), 'acme')
+  await t.rejects(call('GET', '/changes', undefined, { accept: 'text/event-stream' }), /cannot read a stream/)
 })

@@ -11,8 +11,7 @@ export const nodeFrameworks = packages('node-frameworks', await blocksOf('docs/c
 export const nodeFlagd = packages('node-flagd', [installFlagd!])
 
 export const fastifyPlugins = packages('fastify-plugins', [
-  'npm install fastify-plugin @fastify/rate-limit @fastify/helmet @fastify/otel @opentelemetry/sdk-trace-node ' +
-    '@opentelemetry/exporter-trace-otlp-http',
+  ...await blocksOf('docs/reference/plugins.md', 'sh'), 'npm install @fastify/rate-limit @fastify/helmet',
 ])
 
 /** Unlike later versions, TypeScript 5 ignores `exports` with `module: commonjs`. */

@@ -253,7 +253,7 @@ async function openReplica (options: ReplicaOptions, rings: RingChoice | undefin
     if (!(error instanceof ChangewellError)) throw error
     if (lacksInheritance(error) && rings === undefined) return await openReplica(options, rings, false)
     if (isRejection(error)) throw new ExplainedError(explain(error, options.tenant))
-    throw new ExplainedError(`${error.message}\nThere is no copy on disk yet. Check --url.`)
+    throw new ExplainedError(`${error.message}\nThere is no copy on disk yet.${error.status === 429 ? '' : ' Check --url.'}`)
   }
 }
 

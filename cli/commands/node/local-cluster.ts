@@ -7,14 +7,15 @@ import type { Command } from 'commander'
 import { makeDirectory } from '../../../lib/disk/directory.ts'
 import { clusterCertificates } from '../../certificates/cluster-certificates.ts'
 import type { CertificateStore } from '../../certificates/certificate-store.ts'
-import { withoutSettings } from '../../../app/config.ts'
+import { processEnvironment, withoutSettings } from '../../../app/config.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { integerOption } from '../../options/arguments.ts'
 
 export default function cluster (command: Command): void {
   command
     .description('Runs a cluster of three nodes on this machine, for testing. Clients and peers connect with mutual TLS. ' +
-      'The first start creates the certificates. Later starts renew certificates that expire soon. Ctrl-C stops all nodes.')
+      'The first start creates the certificates. Later starts renew certificates that expire soon. Ctrl-C stops all nodes. ' +
+      'The nodes ignore all settings except CHANGEWELL_PLUGINS.')
     .option('--dir <directory>', 'Directory for data, logs and certificates', join('data', 'cluster'))
     .addOption(integerOption('--port <number>', 0, 65_000, 'Client port of the first node. The next nodes use port + 10 ' +
       'and port + 20. The peer port of each node is its client port + 1. 0 selects free ports.').default(9000))
@@ -101,8 +102,8 @@ async function start (
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     env: {
-      // Settings in the environment of this process do not apply to the nodes.
       ...withoutSettings(),
+      CHANGEWELL_PLUGINS: processEnvironment().CHANGEWELL_PLUGINS,
       CHANGEWELL_DATA_DIR: join(dir, name),
       CHANGEWELL_PORT: String(apiPort),
       CHANGEWELL_PEER_PORT: String(peerPort),

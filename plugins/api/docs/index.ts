@@ -16,12 +16,22 @@ export interface DocsOptions {
 /** Serves the OpenAPI document, Swagger UI and the list of errors. The first request loads Swagger (125 ms). */
 async function docs (app: FastifyInstance, { version, errors, routes }: DocsOptions): Promise<void> {
   let building: Promise<FastifyInstance> | null = null
-  const site = () => {
+  const site = () => (building ??= build())
+  app.addHook('onClose', async () => (await building?.catch(() => null))?.close())
+
+  async function build (): Promise<FastifyInstance> {
     const { list, sharedSchemas } = app.extensions.routes
-    building ??= buildSite([...routes, ...list], sharedSchemas, app.config, version, errors)
-    return building
+    try {
+      return await buildSite([...routes, ...list], sharedSchemas, app.config, version, errors)
+    } catch (err) {
+      if (list.length === 0) throw err
+      // Swagger cannot resolve all references that Fastify accepts.
+      const plugins = [...new Set(list.map(({ config }) => config!.plugin))]
+      app.log.warn({ err, plugins }, 'schemas of plugins left out of the OpenAPI document')
+      const bare = list.filter(({ schema }) => schema?.hide !== true).map((route) => ({ ...route, schema: {} }))
+      return await buildSite([...routes, ...bare], [], app.config, version, errors)
+    }
   }
-  app.addHook('onClose', async () => (await building)?.close())
 
   const hidden = { config: { role: 'open' as const }, logLevel: 'warn' as const, schema: { hide: true } }
   const page = renderErrorsPage(errors)

@@ -30,7 +30,8 @@ async function problems (app: FastifyInstance, { errors }: { errors: ErrorTable 
   let closing = false
   app.addHook('preClose', async () => { closing = true })
   app.addHook('onRequest', ({ raw }, _reply, next) => {
-    if (closing) return next(new Problem('DRAINING', { reason: 'the node is shutting down' }))
+    // A plugin needs its calls to finish the open requests and its own work.
+    if (closing && raw.principal === undefined) return next(new Problem('DRAINING', { reason: 'the node is shutting down' }))
     next(protocolViolation(raw))
   })
   // Rejects the request before its body is read. Otherwise, an invalid body would hide the error about the method.

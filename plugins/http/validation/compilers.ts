@@ -58,7 +58,9 @@ export function buildValidatorCompiler (): FastifySchemaCompiler<Schema> {
  * which saves 250 ms at startup.
  */
 export function buildSerializerCompiler (): FastifySerializerCompiler<unknown> {
-  return ({ schema }) => {
+  return ({ schema, httpStatus }) => {
+    // The node sends its problems as bytes. An object comes from the hook of a user's plugin, and has any shape.
+    if (/^[45]xx$/i.test(httpStatus ?? '')) return JSON.stringify
     let serialize: ReturnType<typeof serializerOf> | null = null
     return (data) => {
       serialize ??= serializerOf(schema)
