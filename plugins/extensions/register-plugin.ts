@@ -16,16 +16,20 @@ export async function registerPlugin (
   const ownRoot = new Proxy(root, {
     get: (_root, key) => key === 'changewell' ? changewell : Reflect.get(root, key),
   })
-  const own = (instance: FastifyInstance): FastifyInstance => instance === root ? ownRoot : instance
 
   /** Fastify accepts a function, a module, or the promise of a module. */
-  function bind (plugin: any): unknown {
-    if (plugin instanceof Promise) return plugin.then((module) => ({ default: bind(module) }))
-    if (typeof plugin !== 'function') return plugin?.default ? bind(plugin.default) : plugin
-    const bound = async (instance: FastifyInstance, options: unknown): Promise<void> => {
+  function bind (plugin: any, options: unknown): unknown {
+    if (plugin instanceof Promise) {
+      return plugin.then((module) => ({ default: bind(module, options) }))
+    }
+    if (typeof plugin !== 'function') {
+      return plugin?.default ? bind(plugin.default, options) : plugin
+    }
+    const bound = async (instance: FastifyInstance): Promise<void> => {
       if (instance !== root) Object.defineProperty(instance, 'changewell', { value: changewell })
-      const start = (): Promise<unknown> => finish(plugin, undefined, [own(instance), options])
-      const result = await runStep(name, 'failed to start', start)
+      const app = instance === root ? ownRoot : instance
+      const result = await runStep(name, 'failed to start', () => (
+        finish(plugin, undefined, [app, typeof options === 'function' ? options(app) : options])))
       if (plugin === main && typeof result === 'function') {
         throw new PluginError(name, 'returns a function. Export the plugin, not its factory.')
       }
@@ -37,10 +41,9 @@ export async function registerPlugin (
 
   extensions.loading = name
   root.register = function (this: FastifyInstance, plugin: unknown, options?: unknown) {
-    const ownOptions = typeof options === 'function'
-      ? (parent: FastifyInstance) => options(own(parent))
-      : options
-    return Reflect.apply(register, this, [bind(plugin), ownOptions])
+    // Fastify would call a function for the options before the instance has `changewell`.
+    const fixedOptions = typeof options === 'function' ? {} : options
+    return Reflect.apply(register, this, [bind(plugin, options ?? {}), fixedOptions])
   }
   try {
     await root.register(main as () => Promise<void>)

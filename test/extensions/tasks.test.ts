@@ -134,11 +134,13 @@ test('stops a task that reopens its feed, and accepts calls until the plugin has
 test('has the interface in the options and the hooks of a plugin with fastify-plugin', async (t) => {
   const names: string[] = []
   await startWith(t, [fp(named('shared', async (app) => {
-    await app.register(fp(async () => {}), (parent) => ({ count: names.push(parent.changewell.identity) }))
+    for (const inner of [async () => {}, fp(async () => {})]) {
+      await app.register(inner, (parent) => ({ count: names.push(parent.changewell.identity) }))
+    }
     app.addHook('onReady', async function () { names.push(this.changewell.identity) })
     app.addHook('onListen', async function () { names.push(this.changewell.identity) })
   }))])
-  t.strictSame(names, Array(3).fill('plugin:shared'))
+  t.strictSame(names, Array(4).fill('plugin:shared'))
 })
 
 test('returns a binary response as bytes, and refuses a stream', async (t) => {
