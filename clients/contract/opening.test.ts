@@ -25,7 +25,10 @@ async function outdatedCopy (t: Test, adapter: Adapter): Promise<{ proxy: FaultP
 async function open (t: Test, adapter: Adapter, options: OpenOptions): Promise<[string, unknown]> {
   const replica = adapter.replica(t)
   const { state } = await replica.open(options)
-  return [state, (await replica.call('get', { collection: 'settings', key: 'first' }))?.value]
+  const found = await replica.call('get', { collection: 'settings', key: 'first' })
+  // A library can store its copy in the background, and the next replica reads that file.
+  await replica.close()
+  return [state, found?.value]
 }
 
 testClients('opens with the new data if it waits for `current`', async (t, adapter) => {
