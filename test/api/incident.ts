@@ -36,10 +36,16 @@ export function postTo (url: string) {
 /** Makes the writes and rollouts of an incident. Everything that the team must not see has `hidden` in its text. */
 export async function stageIncident (t: Test, url: string) {
   const post = postTo(url)
+  const read = async (path: string): Promise<any> => (await fetch(`${url}${path}`, { headers: bearer('ann') })).json()
   const write = (changes: object[], fields = {}, headers = {}) => post('/imports', { changes, ...fields }, { ...bearer('ann'), ...headers })
   const collection = (tenant: string, name: string, ...types: string[]): object[] => types.map((type) => (
     { type: `collection-${type}`, tenant, collection: name, ...type === 'update' && { shared: true } }))
-  const stages = [{ ring: '50%', seconds: 3600 }]
+  // The leader starts a stage a moment after the response. An override before then would leave nothing to try.
+  async function startTrial (changes: object[], message: string) {
+    const rollout = await write(changes, { stages: [{ ring: '50%', seconds: 3600 }], message })
+    await waitFor(async () => (await read(`/rollouts/${rollout.id}`)).stages[0].state === 'baking', 'the trial')
+    return rollout
+  }
   // Without consumers, a ring makes a rollout wait, and a percentage does not.
   const waiting = { stages: [{ ring: 'hidden-ring', seconds: 3600 }] }
   await write([
@@ -58,18 +64,17 @@ export async function stageIncident (t: Test, url: string) {
     const replica = await openReplica({ url, token: tokenOf('team'), tenant: checkout, inherit: true, consumer })
     t.teardown(() => replica.close())
   }
-  const consumers = async (): Promise<any> => (await fetch(`${url}/consumers`, { headers: bearer('ann') })).json()
-  await waitFor(async () => (await consumers()).counts.current === 2, 'the reports')
+  await waitFor(async () => (await read('/consumers')).counts.current === 2, 'the reports')
   const mixed = [put('acme', 'WORKERS', 'hidden by an override'), put(sibling, 'A', 1), put('acme', 'hidden-key', 1, 'hidden-vault')]
   const { revision: crash } = await write([put('acme', 'TIMEOUT', 25), ...mixed], { message: 'Answer faster' })
   const { revision: unseen } = await write(mixed.slice(0, 1), { message: 'hidden message' })
   const proposal = await write([put(checkout, 'LIMIT', 7), put(sibling, 'LIMIT', 7)], { propose: true, message: 'Limit all' })
   await post(`/proposals/${proposal.id}/approve`, {}, bearer('bob'))
-  const finished = await write([put('acme', 'REGION', 'eu')], { stages, message: 'Move' })
+  const finished = await startTrial([put('acme', 'REGION', 'eu')], 'Move')
   await post(`/rollouts/${finished.id}/finish`, {})
-  const aborted = await write([put(production, 'POOL', 0), ...mixed], { stages, message: 'Smaller pool' })
+  const aborted = await startTrial([put(production, 'POOL', 0), ...mixed], 'Smaller pool')
   await post(`/rollouts/${aborted.id}/abort`, { reason: `${sibling} has crashed` })
-  const running = await write([put('acme', 'RETRIES', 9)], { stages, message: 'Retry more' })
+  const running = await startTrial([put('acme', 'RETRIES', 9)], 'Retry more')
   await write([put('acme', 'hidden-other', 1, 'hidden-vault')], waiting)
   await write([put(production, 'CACHE', false)], {}, { 'changewell-emergency': '<b>database</b> overloaded' })
   return {
