@@ -54,6 +54,10 @@ export async function registerPlugin (
     extensions.loading = null
     root.register = register
   }
+  // The node adds this one later, so that its listeners close before the plugins.
+  if (root.hasDecorator('listeners')) {
+    throw new PluginError(name, 'adds the decorator "listeners", which the node needs. Rename it.')
+  }
   // With such a listener, Node.js keeps all requests with the header `Upgrade` from the routes.
   if (root.server.listenerCount('upgrade') > 0) {
     throw new PluginError(name, 'listens for "upgrade", which would break the WebSockets of ' +

@@ -76,6 +76,7 @@ test('names the plugin that stops the start, and releases the data directory', a
     [route('/a', { config: { role: 'read' } }), 'has no :tenant parameter'],
     [route('/a', { schema: { querystring: { type: 'text' } } }), 'Failed building the validation schema'],
     [async (app) => { app.decorate('raft', {} as never) }, "'raft' has already been added"],
+    [async (app) => { app.decorate('listeners', {} as never) }, 'adds the decorator "listeners"'],
     [async (app) => { await app.changewell.call('GET', '/tenants') }, 'not available before the node listens'],
   ]
   for (const [plugin, text] of cases) {
