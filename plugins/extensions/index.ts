@@ -7,6 +7,7 @@ import { followChanges } from './follow-changes.ts'
 import type { Changewell } from './interface.ts'
 import { runWhileLeader } from './leader-task.ts'
 import { pluginCheck } from './plugin-check.ts'
+import { pluginRegistry } from './plugin-registry.ts'
 import { registerPlugin } from './register-plugin.ts'
 import { addRequestCaller } from './request-caller.ts'
 import { watchHooks } from './watch-hooks.ts'
@@ -53,7 +54,7 @@ async function extensions (app: FastifyInstance, { env }: Options): Promise<void
     return {
       identity: principal.identity,
       env,
-      registry: app.metrics.registry,
+      registry: pluginRegistry(app, plugin),
       call: callAs(app, { principal }),
       changes: (options) => followChanges(app, principal, options),
       addWriteCheck (name, check) {
