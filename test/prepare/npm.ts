@@ -14,6 +14,8 @@ export const fastifyPlugins = packages('fastify-plugins', [
   ...await blocksOf('docs/reference/plugins.md', 'sh'), 'npm install @fastify/rate-limit @fastify/helmet',
 ])
 
+export const zodPackages = packages('zod', ['npm install zod fastify-type-provider-zod'])
+
 /** Unlike later versions, TypeScript 5 ignores `exports` with `module: commonjs`. */
 export const commonJsTools = packages('commonjs-tools', ['npm install jest@30 typescript@5'])
 

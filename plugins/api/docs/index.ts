@@ -1,6 +1,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteOptions } from 'fastify'
 import fp from 'fastify-plugin'
 import { renderErrorsPage, type ExplainedError } from './errors-page.ts'
+import { onlyJsonSchemas } from './json-schemas.ts'
 import { buildSite } from './site.ts'
 
 export type { ExplainedError } from './errors-page.ts'
@@ -22,7 +23,8 @@ async function docs (app: FastifyInstance, { version, errors, routes }: DocsOpti
   async function build (): Promise<FastifyInstance> {
     const { list, sharedSchemas } = app.extensions.routes
     try {
-      return await buildSite([...routes, ...list], sharedSchemas, app.config, version, errors)
+      const described = list.map((route) => ({ ...route, schema: onlyJsonSchemas(route.schema) }))
+      return await buildSite([...routes, ...described], sharedSchemas, app.config, version, errors)
     } catch (err) {
       if (list.length === 0) throw err
       // Swagger cannot resolve all references that Fastify accepts.
