@@ -3,9 +3,9 @@ import { peopleOf } from '../../plugins/proposals/author.ts'
 import { withSecret, type Credentials } from '../auth/secured.ts'
 import { startIssuer } from '../support/issuer.ts'
 import { matches } from '../support/matches.ts'
-import { put, startTeam } from './team.ts'
+import { production, put, startTeam } from './team.ts'
 
-const { node, admin, ann, bob, create, propose } = await startTeam(t)
+const { node, admin, ann, bob, create, propose, startInstance } = await startTeam(t)
 const [gitlab, corp] = [await startIssuer(t), await startIssuer(t)]
 const rights = { read: ['acme'], write: ['acme'], propose: ['acme'], approve: ['acme'] }
 const issuers = {
@@ -88,6 +88,7 @@ t.test('remembers the starter after another person has taken over the token of a
 })
 
 t.test('does not let the starter finish a rollout as its approver', async (t) => {
+  await startInstance(t, production)
   const id = await propose([put('STAGED', 1)], { stages: [{ ring: '5%', seconds: 600 }] }, gitlabJob)
   await node.post(`/proposals/${id}/approve`, {}, bob)
   await node.post(`/rollouts/${id}/pause`, {}, bob)

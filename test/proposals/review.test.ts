@@ -5,7 +5,7 @@ import { findTakenBack } from '../../model/json/taken-back.ts'
 import { containing, matches } from '../support/matches.ts'
 import { production, put, startTeam } from './team.ts'
 
-const { node, admin, ann, bob, write, propose, until } = await startTeam(t)
+const { node, admin, ann, bob, write, propose, startInstance, until } = await startTeam(t)
 const env = `${production}/env`
 const defaults = { tenant: 'acme', collection: 'env' }
 await write({ type: 'collection-create', ...defaults })
@@ -165,6 +165,7 @@ t.test('refuses to renew a proposal for another tenant with the same name', asyn
 })
 
 t.test('plans the stages of a protection again', async (t) => {
+  await startInstance(t, 'acme/staging')
   const path = '/tenants/acme%2Fstaging/protection'
   await node.put(path, { stages: [{ ring: '5%', seconds: 3600 }] }, admin)
   const { id } = (await node.post('/imports', { changes: [put('guarded', 1, 'acme/staging')], rollout: true }, ann)).body

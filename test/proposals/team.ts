@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import type { Test } from 'tap'
 import type { Config } from '../../app/config.ts'
+import { openReplica } from '../../clients/node/src/index.ts'
 import { secure, type Credentials, type SecuredNode } from '../auth/secured.ts'
 import { waitFor } from '../support/wait-for.ts'
 
@@ -14,6 +15,8 @@ export interface Team extends SecuredNode {
   propose: (changes: object[], fields?: object, caller?: Credentials) => Promise<number>
   /** Returns the effective value of a key in `env`, or undefined. */
   valueOf: (tenant: string, key: string) => Promise<unknown>
+  /** Runs an instance until the test ends. Without one, a rollout skips its stages with a percentage, and finishes. */
+  startInstance: (t: Test, tenant: string) => Promise<void>
   /** Waits until a proposal fulfils a condition or has a state, and returns it. */
   until: (id: number, wanted: string | ((proposal: any) => boolean)) => Promise<any>
 }
@@ -49,6 +52,13 @@ export async function startTeam (t: Test, config: Partial<Config> = {}): Promise
     }, caller, 202)).id,
     valueOf: async (tenant, key) => (
       await node.get(`/tenants/${encodeURIComponent(tenant)}/collections/env/keys/${key}?inherit=true`, admin)).body.data,
+    async startInstance (t, tenant) {
+      const token = admin.authorization.slice('Bearer '.length)
+      const replica = await openReplica({ url: node.url, token, tenant, consumer: { name: 'api' } })
+      t.teardown(() => replica.close())
+      const path = `/tenants/${encodeURIComponent(tenant)}/consumers`
+      await waitFor(async () => (await node.get(path, admin)).body.counts.current === 1, 'the first report')
+    },
     async until (id, wanted) {
       let proposal: any
       await waitFor(async () => {
