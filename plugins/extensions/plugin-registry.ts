@@ -5,36 +5,39 @@ import { within } from '../../lib/deadline.ts'
 /** By default, Prometheus gives up on all metrics of a node after ten seconds. */
 const collectSecondsMax = 2
 
-/** The members of a metric that a registry of prom-client uses. */
-interface Scraped {
-  name: string
-  help: string
-  type: string
-  get: () => Promise<object>
-  /** A registry prefers it to `get`. */
-  getForPromString?: () => Promise<object>
+/** A registry calls this method for each of its metrics. The types of prom-client omit it. */
+interface Rendering {
+  getMetricsAsString: (metric: Metric & { name: string }) => Promise<string>
 }
 
-/** Returns the registry of the node. A faulty metric of the plugin loses only its own samples. */
+/**
+ * Returns the registry of the node, in which a faulty metric of the plugin does not affect the
+ * others. The metric itself stays unchanged, because other registries can have it too.
+ */
 export function pluginRegistry (app: FastifyInstance, plugin: string): Registry {
-  const { registry } = app.metrics
+  const registry = app.metrics.registry as Registry & Rendering
+  const render = registry.getMetricsAsString.bind(registry)
+  const own = new WeakSet<Metric>()
+  const failing = new WeakSet<Metric>()
 
-  function registerMetric (metric: Metric & Scraped): void {
-    registry.registerMetric(metric)
-    const read = (metric.getForPromString ?? metric.get).bind(metric)
-    let isFailing = false
-    metric.getForPromString = async () => {
-      try {
-        const result = await within(collectSecondsMax * 1000, read())
-        isFailing = false
-        return result
-      } catch (err) {
-        const { name, help, type } = metric
-        if (!isFailing) app.log.error({ plugin, metric: name, err }, 'metric of a plugin failed')
-        isFailing = true
-        return { name, help, type, values: [] }
+  registry.getMetricsAsString = async (metric) => {
+    if (!own.has(metric)) return await render(metric)
+    try {
+      const text = await within(collectSecondsMax * 1000, render(metric))
+      failing.delete(metric)
+      return text
+    } catch (err) {
+      if (!failing.has(metric)) {
+        app.log.error({ plugin, metric: metric.name, err }, 'metric of a plugin failed')
       }
+      failing.add(metric)
+      return ''
     }
+  }
+
+  function registerMetric (metric: Metric): void {
+    registry.registerMetric(metric)
+    own.add(metric)
   }
 
   return new Proxy(registry, {

@@ -31,3 +31,12 @@ for (const [fault, [faultyCollect, message]] of Object.entries(faults)) {
     t.strictSame(await scrape(), [...healthy, 'shop_stock 4', 'shop_price_sum 5', 'shop_size_sum 6'])
   })
 }
+
+t.test('logs the fault of a shared metric on the node that serves it', async (t) => {
+  const stock = node.app.metrics.registry.getSingleMetric('shop_stock')!
+  const second = await startWith(t, [named('second', async (app) => app.changewell.registry.registerMetric(stock))])
+  logs.length = 0
+  collect = faults.throws[0]
+  await second.node.get('/metrics')
+  matches(t, [...logs, ...second.logs].filter(({ err }) => err?.message === 'no stock'), [{ plugin: 'second' }])
+})
