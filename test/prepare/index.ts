@@ -4,7 +4,7 @@ import { program } from '../support/build.ts'
 import { actuatorJars } from './actuator.ts'
 import { consulPrograms, goFlagd, goLibraries } from './go.ts'
 import { mavenRepository, micronautJars, nimbusJars, springBootJars, springConsulJars } from './maven.ts'
-import { commonJsTools, fastifyPlugins, nodeFlagd, nodeFrameworks, zodPackages } from './npm.ts'
+import { commonJsTools, fastifyPlugins, nodeFlagd, nodeFrameworks, schemaLibraries } from './npm.ts'
 import type { Preparation } from './preparation.ts'
 import { pythonFlagd } from './python.ts'
 import { previousBuild, version1Build, version2Build, version3Build, version4Build } from './releases.ts'
@@ -12,7 +12,7 @@ import { previousBuild, version1Build, version2Build, version3Build, version4Bui
 /** The lists run in parallel. Each tool has one list, because Maven does not lock its cache. */
 const ecosystem = [
   [previousBuild, version4Build, version3Build, version2Build, version1Build, nodeFrameworks, nodeFlagd, commonJsTools,
-    fastifyPlugins, zodPackages, pythonFlagd],
+    fastifyPlugins, schemaLibraries, pythonFlagd],
   [nimbusJars, springConsulJars, micronautJars, mavenRepository, ...Object.values(springBootJars),
     ...Object.values(actuatorJars)],
   [goLibraries, consulPrograms, goFlagd],

@@ -14,7 +14,7 @@ export const fastifyPlugins = packages('fastify-plugins', [
   ...await blocksOf('docs/reference/plugins.md', 'sh'), 'npm install @fastify/rate-limit @fastify/helmet',
 ])
 
-export const zodPackages = packages('zod', ['npm install zod fastify-type-provider-zod'])
+export const schemaLibraries = packages('schema-libraries', ['npm install zod fastify-type-provider-zod joi@17 valibot'])
 
 /** Unlike later versions, TypeScript 5 ignores `exports` with `module: commonjs`. */
 export const commonJsTools = packages('commonjs-tools', ['npm install jest@30 typescript@5'])

@@ -42,7 +42,7 @@ const ecosystem = {
   'test/docs': [
     'event-source', 'examples', 'git', 'identity-providers', 'openapi', 'plain-store', 'readme', 'schemathesis', 'single-sign-on',
   ],
-  'test/extensions': ['outside-project', 'zod'],
+  'test/extensions': ['outside-project', 'schema-libraries'],
   'test/flags': ['providers'],
   'test/rollouts': ['apply', 'chat', 'prometheus', 'warnings'],
   'test/sealed': ['recipes', 'terminal'],

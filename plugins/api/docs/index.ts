@@ -23,7 +23,7 @@ async function docs (app: FastifyInstance, { version, errors, routes }: DocsOpti
   async function build (): Promise<FastifyInstance> {
     const { list, sharedSchemas } = app.extensions.routes
     try {
-      const described = list.map((route) => ({ ...route, schema: onlyJsonSchemas(route.schema) }))
+      const described = list.map((route) => ({ ...route, schema: onlyJsonSchemas(route.schema ?? {}) }))
       return await buildSite([...routes, ...described], sharedSchemas, app.config, version, errors)
     } catch (err) {
       if (list.length === 0) throw err

@@ -1,20 +1,25 @@
 import type { FastifySchema } from 'fastify'
 
 /**
- * Returns the schema of a plugin's route without the parts from a library such as Zod or Joi. Swagger would describe
- * the members of such an object as parameters.
+ * Copies the schemas of a plugin's route, with `{}` in place of those from a library such as Zod. Swagger would
+ * describe the members of such an object as parameters.
  */
-export function onlyJsonSchemas ({ response, ...parts }: FastifySchema = {}): FastifySchema {
-  const responses = withoutForeign(response ?? {})
-  return { ...withoutForeign(parts), ...Object.keys(responses).length > 0 && { response: responses } }
+export function onlyJsonSchemas (schemas: FastifySchema): FastifySchema {
+  const copy = withoutForeign(schemas) as FastifySchema
+  // Swagger then takes the parameters from the path.
+  if (isForeign(schemas.params)) delete copy.params
+  return copy
 }
 
-function withoutForeign (parts: object): object {
-  return Object.fromEntries(Object.entries(parts).filter(([, part]) => !isForeign(part)))
+function withoutForeign (value: unknown): unknown {
+  if (isForeign(value)) return {}
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
+  return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, withoutForeign(inner)]))
 }
 
-/** These libraries share the interface of https://standardschema.dev. `content` has a schema for each media type. */
-function isForeign (part: unknown): boolean {
-  const { '~standard': standard, content = {} } = Object(part)
-  return standard !== undefined || Object.values<{ schema?: unknown }>(content).some(({ schema }) => isForeign(schema))
+/** JSON Schema is plain data. Zod and Joi use classes, and Valibot has the member of https://standardschema.dev. */
+function isForeign (value: unknown): boolean {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false
+  const isPlain = [Object.prototype, null].includes(Object.getPrototypeOf(value))
+  return !isPlain || Object.keys(value).includes('~standard')
 }
