@@ -54,7 +54,7 @@ export async function startTeam (t: Test, config: Partial<Config> = {}): Promise
       await node.get(`/tenants/${encodeURIComponent(tenant)}/collections/env/keys/${key}?inherit=true`, admin)).body.data,
     async startInstance (t, tenant) {
       const token = admin.authorization.slice('Bearer '.length)
-      const replica = await openReplica({ url: node.url, token, tenant, consumer: { name: 'api' } })
+      const replica = await openReplica({ url: node.url, token, tenant, inherit: true, consumer: { name: 'api' } })
       t.teardown(() => replica.close())
       const path = `/tenants/${encodeURIComponent(tenant)}/consumers`
       await waitFor(async () => (await node.get(path, admin)).body.counts.current === 1, 'the first report')

@@ -11,7 +11,8 @@ const env = `${production}/env`
 const stages = [{ ring: '5%', seconds: 3600 }]
 
 test('commands name the rollouts and proposals that concern their keys', async (t) => {
-  const { node, admin, create, write, propose, until } = await startTeam(t)
+  const { node, admin, create, write, propose, startInstance, until } = await startTeam(t)
+  await startInstance(t, production)
   const as = ({ authorization }: Credentials) => (line: string) => run(t, line.split(' '), {
     CHANGEWELL_URL: node.url, CHANGEWELL_TOKEN: authorization.slice('Bearer '.length), EDITOR: 'true',
   })
