@@ -66,7 +66,7 @@ test('each plugin declares the plugins whose decorators it uses', async (t) => {
 
 test('only encapsulated plugins add routes', async (t) => {
   const { app, routes } = await recordPlugins(t)
-  const groups = plugins.filter(({ file }) => /^plugins\/(api|console|consul)\//.test(pathOf(file)))
+  const groups = plugins.filter(({ file }) => /^plugins\/(api\/|features\/\w+\/routes)/.test(pathOf(file)))
     .map(({ name }) => name)
   // A group that is not encapsulated would add its routes to the instance of its parent.
   const owners = new Set(routes.map(({ instance }) => instance === app ? 'root' : instance.pluginName))

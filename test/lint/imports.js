@@ -9,7 +9,7 @@ const base = ['formats/', 'model/', 'lib/']
 const server = ['app/', 'plugins/', 'discovery/', 'storage/']
 
 /** For plugins that use the other services, and that no service uses. */
-const aboveServices = ['plugins/', '!plugins/api/', '!plugins/console/', 'discovery/', 'storage/', ...base]
+const aboveServices = ['plugins/', '!plugins/api/', '!plugins/features/console/', 'discovery/', 'storage/', ...base]
 
 /** Returns the layers that a part of the command line may import: the named parts, and none of the server. */
 function cli (...parts) {
@@ -46,8 +46,9 @@ const layers = {
   'app/read-settings.ts': base,
   'app/version.ts': [],
   'app/': ['app/config.ts', 'app/read-settings.ts', 'app/version.ts', 'plugins/', 'discovery/', 'storage/', ...base],
-  'plugins/api/': ['plugins/', '!plugins/console/', 'discovery/', 'storage/', ...base],
-  'plugins/console/': base,
+  'plugins/api/': ['plugins/', '!plugins/features/console/', 'discovery/', 'storage/', ...base],
+  'plugins/features/console/': base,
+  'plugins/features/': ['plugins/', 'discovery/', 'storage/', ...base],
   'plugins/rollouts/': aboveServices,
   'plugins/retention/': aboveServices,
   'plugins/': ['plugins/http/', 'plugins/connections/', 'plugins/raft/core/', 'discovery/', 'storage/', ...base],
@@ -66,7 +67,7 @@ const layers = {
   'storage/rows/': base,
   'storage/': [],
   // The types of responses are derived from the schemas of the routes.
-  'presentation/': ['type plugins/api/', 'type plugins/http/', ...base],
+  'presentation/': ['type plugins/api/', 'type plugins/features/', 'type plugins/http/', ...base],
   'formats/': ['model/', 'lib/'],
   'model/': ['lib/', '!lib/disk/'],
   'lib/disk/': ['lib/'],

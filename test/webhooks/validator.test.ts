@@ -1,6 +1,6 @@
 import { test } from 'tap'
 import { WriteValidator, type WriteValidatorOptions } from '../../plugins/write-checks/validator.ts'
-import { checkOf } from '../../plugins/webhooks/call.ts'
+import { checkOf } from '../../plugins/features/webhooks/call.ts'
 import { Catalog } from '../../storage/rows/catalog.ts'
 import type { Problem } from '../../model/problem.ts'
 import type { Webhook } from '../../model/types.ts'

@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer'
-import { OpaqueReader } from '../../model/json/opaque-reader.ts'
-import { Scanner } from '../../model/json/scanner.ts'
-import { textOfValue, valueOfText } from '../../model/json/text-value.ts'
-import { Problem } from '../../model/problem.ts'
-import { nextTurn } from '../../lib/pacing/slices.ts'
+import { OpaqueReader } from '../../../model/json/opaque-reader.ts'
+import { Scanner } from '../../../model/json/scanner.ts'
+import { textOfValue, valueOfText } from '../../../model/json/text-value.ts'
+import { Problem } from '../../../model/problem.ts'
+import { nextTurn } from '../../../lib/pacing/slices.ts'
 
 /**
  * Converts between the bytes of Consul and JSON values, so that `bytesOf` reverses `dataOf`. Clients of Consul compare

@@ -1,7 +1,7 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
-import type { Webhook } from '../../model/types.ts'
-import type { WriteCheck } from '../write-checks/write-check.ts'
+import type { Webhook } from '../../../model/types.ts'
+import type { WriteCheck } from '../../write-checks/write-check.ts'
 import { checkOf } from './call.ts'
 
 /** Validation hooks: the HTTP servers in the settings of the cluster that approve or reject writes. */

@@ -1,7 +1,7 @@
-import type { CollectionIds } from '../../model/types.ts'
-import { readChange } from '../../storage/read/history.ts'
-import { readPastChange } from '../../storage/read/past-values.ts'
-import type { Store } from '../../storage/rows/store.ts'
+import type { CollectionIds } from '../../../model/types.ts'
+import { readChange } from '../../../storage/read/history.ts'
+import { readPastChange } from '../../../storage/read/past-values.ts'
+import type { Store } from '../../../storage/rows/store.ts'
 
 /** The flags of a key are a tag of the change that wrote its value, so feeds and backups need no new field. */
 

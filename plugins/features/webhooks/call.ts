@@ -1,9 +1,9 @@
 import { request as httpRequest, STATUS_CODES, type ClientRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
-import { withDeadline } from '../../lib/deadline.ts'
-import { serialLookupWithoutTimeout } from '../../discovery/names.ts'
-import type { Webhook } from '../../model/types.ts'
-import { shortReason, type CheckAnswer, type WriteCheck } from '../write-checks/write-check.ts'
+import { withDeadline } from '../../../lib/deadline.ts'
+import { serialLookupWithoutTimeout } from '../../../discovery/names.ts'
+import type { Webhook } from '../../../model/types.ts'
+import { shortReason, type CheckAnswer, type WriteCheck } from '../../write-checks/write-check.ts'
 
 /** Maximum number of bytes to read from the response of a hook. */
 const responseBytesMax = 8 * 1024

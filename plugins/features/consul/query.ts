@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify'
-import { collectionBytesMax } from '../../model/names.ts'
-import { invalidField, Problem } from '../../model/problem.ts'
+import { collectionBytesMax } from '../../../model/names.ts'
+import { invalidField, Problem } from '../../../model/problem.ts'
 import { flagsMax } from './flags.ts'
 
 /** The path and the parameters of a request. Like Consul, the API ignores unknown parameters. */

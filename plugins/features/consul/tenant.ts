@@ -1,6 +1,6 @@
 import type { FastifyRequest } from 'fastify'
-import { Problem } from '../../model/problem.ts'
-import type { Catalog, TenantNode } from '../../storage/rows/catalog.ts'
+import { Problem } from '../../../model/problem.ts'
+import type { Catalog, TenantNode } from '../../../storage/rows/catalog.ts'
 
 /**
  * Returns the name of the tenant that a request uses: CHANGEWELL_CONSUL_TENANT if the caller has rights on it, and

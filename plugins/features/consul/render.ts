@@ -1,5 +1,5 @@
-import { Slices } from '../../lib/pacing/slices.ts'
-import type { Store } from '../../storage/rows/store.ts'
+import { Slices } from '../../../lib/pacing/slices.ts'
+import type { Store } from '../../../storage/rows/store.ts'
 import { readFlags } from './flags.ts'
 import type { Item } from './scan.ts'
 import { bytesOf } from './values.ts'

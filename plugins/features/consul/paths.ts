@@ -1,6 +1,6 @@
 import { posix } from 'node:path'
-import { defaultCollection, splitFlatPath } from '../../model/flat-path.ts'
-import { Problem } from '../../model/problem.ts'
+import { defaultCollection, splitFlatPath } from '../../../model/flat-path.ts'
+import { Problem } from '../../../model/problem.ts'
 
 /** One key of Consul, or all keys that start with a text. */
 export interface Selection {

@@ -3,7 +3,7 @@ import { indexesOf, type Indexes, type KnownIndex } from './indexes.ts'
 import { keyPrefixIn, type Selection } from './paths.ts'
 import { scanScope, type Item } from './scan.ts'
 import { Scope } from './scope.ts'
-import { BoundedMap } from '../../lib/bounded-map.ts'
+import { BoundedMap } from '../../../lib/bounded-map.ts'
 
 /** The selected keys at one revision. */
 export interface Listing extends Indexes {

@@ -1,5 +1,5 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
-import { sendJson } from '../http/send-json.ts'
+import { sendJson } from '../../http/send-json.ts'
 import { cleanPath, placeOf, type Selection } from './paths.ts'
 import { queryOf, type Query } from './query.ts'
 import type { Listing, Reader } from './reader.ts'

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import type { FastifyInstance, RouteShorthandOptions } from 'fastify'
-import { builtFile } from '../../lib/built-file.ts'
+import { builtFile } from '../../../lib/built-file.ts'
 
 const name = 'changewell.mjs'
 

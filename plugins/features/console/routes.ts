@@ -2,8 +2,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { extname } from 'node:path'
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
-import { builtFile } from '../../lib/built-file.ts'
-import { Problem } from '../../model/problem.ts'
+import { builtFile } from '../../../lib/built-file.ts'
+import { Problem } from '../../../model/problem.ts'
 import { commandFileRoutes } from './command-file.ts'
 
 /**
