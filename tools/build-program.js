@@ -31,7 +31,7 @@ const options = {
 
 const { metafile } = await build({
   ...options,
-  entryPoints: ['app/main.ts', 'plugins/schemas/worker.ts', ...exported],
+  entryPoints: ['app/main.ts', 'plugins/features/schemas/worker.ts', ...exported],
   // Each `import()` gets its own files, and all entry points share one copy of each class.
   splitting: true,
   // lib/built-file.ts needs exactly one folder.

@@ -5,7 +5,7 @@ import { Problem } from '../../model/problem.ts'
 import type { ReviewNote } from '../../model/review-note.ts'
 import type { WriteDraft } from '../../model/types.ts'
 import { assertNoLateValue } from '../../storage/plan/late-values.ts'
-import { boundValuesOf } from '../schemas/bindings.ts'
+import { boundValuesOf } from '../features/schemas/bindings.ts'
 import { memoryOf } from '../writes/memory-of.ts'
 
 export interface Check {

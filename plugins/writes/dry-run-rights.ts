@@ -3,7 +3,7 @@ import type { Operation } from '../../model/types.ts'
 import type { Database } from '../../storage/database/database.ts'
 import { isSourceOf } from '../../storage/rows/sources.ts'
 import type { Access } from '../auth/callers/caller.ts'
-import type { BoundValue } from '../schemas/bindings.ts'
+import type { BoundValue } from '../features/schemas/bindings.ts'
 
 /** The checks of a dry run for a caller who may not make the write (docs/decisions/0076). */
 export class DryRunRights {

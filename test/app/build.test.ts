@@ -15,8 +15,8 @@ test('compiles only after a change, and removes the output of deleted source fil
   for (const name of ['node_modules', 'docs', 'clients', 'bench']) symlinkSync(join(project, name), join(directory, name))
   const { folders } = JSON.parse(readFileSync(join(project, 'tools/build-inputs.json'), 'utf8'))
   const { files: exported } = JSON.parse(readFileSync(join(project, 'tsconfig.build.json'), 'utf8'))
-  for (const folder of [...folders, 'plugins/schemas', 'plugins/extensions']) mkdirSync(join(directory, folder), { recursive: true })
-  for (const entry of ['app/bin.ts', 'lib/kubernetes-client.ts', 'plugins/schemas/worker.ts', ...exported]) {
+  for (const folder of [...folders, 'plugins/features/schemas', 'plugins/extensions']) mkdirSync(join(directory, folder), { recursive: true })
+  for (const entry of ['app/bin.ts', 'lib/kubernetes-client.ts', 'plugins/features/schemas/worker.ts', ...exported]) {
     writeFileSync(join(directory, entry), 'export {}\n')
   }
   const source = (name: string): string => join(directory, 'lib', `${name}.ts`)

@@ -53,9 +53,9 @@ export async function bundle (files, isMeasured) {
     process.stdout.write('0 passed, 1 failed\n')
     process.exit(1)
   })
-  if ('plugins/schemas/lane.ts' in inputs) {
+  if ('plugins/features/schemas/lane.ts' in inputs) {
     await buildScript({
-      entryPoints: ['plugins/schemas/worker.ts'], outfile: join(output, 'plugins/schemas/worker.js'), format: 'cjs', ...sourceMaps,
+      entryPoints: ['plugins/features/schemas/worker.ts'], outfile: join(output, 'plugins/features/schemas/worker.js'), format: 'cjs', ...sourceMaps,
     })
   }
   writeFileSync(join(output, 'package.json'), '{ "type": "commonjs" }')

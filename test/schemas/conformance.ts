@@ -1,10 +1,10 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ErrorObject } from 'ajv'
-import { compileSchema } from '../../plugins/schemas/validator/compile.ts'
-import { parseExactly } from '../../plugins/schemas/validator/exact-json.ts'
-import { InvalidSchema, isObject } from '../../plugins/schemas/validator/keywords.ts'
-import { loadValidator } from '../../plugins/schemas/validator/runtime.ts'
+import { compileSchema } from '../../plugins/features/schemas/validator/compile.ts'
+import { parseExactly } from '../../plugins/features/schemas/validator/exact-json.ts'
+import { InvalidSchema, isObject } from '../../plugins/features/schemas/validator/keywords.ts'
+import { loadValidator } from '../../plugins/features/schemas/validator/runtime.ts'
 
 /* Runs the required tests of the JSON Schema Test Suite. The exit code is 1 if a result is wrong. */
 

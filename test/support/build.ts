@@ -116,7 +116,7 @@ function compile (directory: string, source = project): void {
       .replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`)
     writeFileSync(outfile, `(function (module, exports, require, __dirname, importModule) {${code}\n})`)
   }
-  bundle('esm', { entryPoints: ['discovery/contract.ts', 'plugins/schemas/worker.ts'], outbase: project, outdir: directory })
+  bundle('esm', { entryPoints: ['discovery/contract.ts', 'plugins/features/schemas/worker.ts'], outbase: project, outdir: directory })
   cachedBundle('program.cjs', {
     stdin: {
       contents: "export const main = () => import('./main.ts'), loadServer = () => import('./server.ts')",

@@ -1,5 +1,5 @@
 import type { ErrorObject } from 'ajv'
-import type { Fault } from '../../../model/schema-violation.ts'
+import type { Fault } from '../../../../model/schema-violation.ts'
 import { canonicalValue, parseExactly, pointerOf, startOfText, type ExactJson } from './exact-json.ts'
 
 /** Limit for each text in a fault. The database stores the faults of a queued write. */

@@ -1,13 +1,13 @@
 import type { FastifyInstance } from 'fastify'
 import type { Static } from 'typebox'
-import { schemaBytesMax, schemasMax } from '../../../model/collection-update.ts'
-import { timestampText } from '../../../model/json/raw-json.ts'
-import { patternBytesMax } from '../../../model/key-pattern.ts'
-import { Type } from '../../../lib/schema-type.ts'
-import { violationsMax } from '../../../model/schema-violation.ts'
-import { keyLimits } from '../../http/limits.ts'
-import { collectionParams, type written } from '../../http/route-schemas.ts'
-import type { SuccessfulOutcome } from '../../writes/index.ts'
+import { schemaBytesMax, schemasMax } from '../../../../model/collection-update.ts'
+import { timestampText } from '../../../../model/json/raw-json.ts'
+import { patternBytesMax } from '../../../../model/key-pattern.ts'
+import { Type } from '../../../../lib/schema-type.ts'
+import { violationsMax } from '../../../../model/schema-violation.ts'
+import { keyLimits } from '../../../http/limits.ts'
+import { collectionParams, type written } from '../../../http/route-schemas.ts'
+import type { SuccessfulOutcome } from '../../../writes/index.ts'
 
 export type Written = Static<typeof written>
 

@@ -1,5 +1,5 @@
-import type { WriteDraft } from '../../model/types.ts'
-import type { Catalog } from '../../storage/rows/catalog.ts'
+import type { WriteDraft } from '../../../model/types.ts'
+import type { Catalog } from '../../../storage/rows/catalog.ts'
 
 /** Keeps a write behind earlier writes to its keys that wait for a worker, so that pipelined requests stay in order. */
 export class KeyOrder {

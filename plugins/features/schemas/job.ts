@@ -1,4 +1,4 @@
-import type { Fault } from '../../model/schema-violation.ts'
+import type { Fault } from '../../../model/schema-violation.ts'
 
 /** A message to a worker: check values against one schema. Without values, the worker only compiles the schema. */
 export interface Job {

@@ -1,8 +1,8 @@
-import { decodeCollectionUpdate, schemasMax } from '../../model/collection-update.ts'
-import { isDecimal } from '../../model/names.ts'
-import { Problem } from '../../model/problem.ts'
-import type { Operation } from '../../model/types.ts'
-import type { Catalog, SchemaRow } from '../../storage/rows/catalog.ts'
+import { decodeCollectionUpdate, schemasMax } from '../../../model/collection-update.ts'
+import { isDecimal } from '../../../model/names.ts'
+import { Problem } from '../../../model/problem.ts'
+import type { Operation } from '../../../model/types.ts'
+import type { Catalog, SchemaRow } from '../../../storage/rows/catalog.ts'
 
 /** The schemas that collections have after a write, by the name of the collection and the name of its tenant. */
 export type SchemaEdits = Map<string, Map<string, SchemaRow[]>>

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
-import { builtFile, isBuilt } from '../../lib/built-file.ts'
-import { FairQueue, type QueuePath } from '../../lib/pacing/fair-queue.ts'
+import { builtFile, isBuilt } from '../../../lib/built-file.ts'
+import { FairQueue, type QueuePath } from '../../../lib/pacing/fair-queue.ts'
 import type { Job, JobResult } from './job.ts'
 
 interface Waiting {
@@ -95,7 +95,7 @@ export class Lane {
 }
 
 function startWorker (maxOldGenerationSizeMb: number): Worker {
-  const url = builtFile(`plugins/schemas/${isBuilt() ? 'worker' : 'source-worker'}.js`)
+  const url = builtFile(`plugins/features/schemas/${isBuilt() ? 'worker' : 'source-worker'}.js`)
   const worker = new Worker(url, { execArgv: [], resourceLimits: { maxOldGenerationSizeMb } })
   // `#send` reports the errors of a job. A worker that is being ended can also fail.
   return worker.on('error', () => {})

@@ -1,7 +1,7 @@
-import { isDecimal, segmentsMax } from '../../model/names.ts'
-import { Problem } from '../../model/problem.ts'
-import type { Operation, WriteDraft } from '../../model/types.ts'
-import type { Catalog, SchemaRow, TenantNode } from '../../storage/rows/catalog.ts'
+import { isDecimal, segmentsMax } from '../../../model/names.ts'
+import { Problem } from '../../../model/problem.ts'
+import type { Operation, WriteDraft } from '../../../model/types.ts'
+import type { Catalog, SchemaRow, TenantNode } from '../../../storage/rows/catalog.ts'
 import { schemaEditsOf } from './edits.ts'
 
 /** The schemas that one tenant has for a collection. */

@@ -1,9 +1,9 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
-import type { WriteDraft } from '../../model/types.ts'
-import { requestKey } from '../../storage/rows/keys.ts'
-import { decodeRequest } from '../../storage/rows/outcomes.ts'
-import { eventCounter, gauge } from '../metrics/collectors.ts'
+import type { WriteDraft } from '../../../model/types.ts'
+import { requestKey } from '../../../storage/rows/keys.ts'
+import { decodeRequest } from '../../../storage/rows/outcomes.ts'
+import { eventCounter, gauge } from '../../metrics/collectors.ts'
 import { SchemaChecker } from './checker.ts'
 import { SchemaGuard, type DryRunOptions } from './guard.ts'
 

@@ -1,7 +1,7 @@
-import { matchesPattern } from '../../model/key-pattern.ts'
-import type { Violation } from '../../model/schema-violation.ts'
-import { isSealed, isSealedFor, readEnvelope } from '../../model/sealed/format.ts'
-import type { SchemaRow } from '../../storage/rows/catalog.ts'
+import { matchesPattern } from '../../../model/key-pattern.ts'
+import type { Violation } from '../../../model/schema-violation.ts'
+import { isSealed, isSealedFor, readEnvelope } from '../../../model/sealed/format.ts'
+import type { SchemaRow } from '../../../storage/rows/catalog.ts'
 import type { BoundValue } from './bindings.ts'
 
 const known = new WeakMap<SchemaRow, boolean>()

@@ -1,4 +1,4 @@
-import type { SchemaRow } from '../../storage/rows/catalog.ts'
+import type { SchemaRow } from '../../../storage/rows/catalog.ts'
 import { jobBytesMax, linesOf } from './job.ts'
 import type { Lane } from './lane.ts'
 
