@@ -18,7 +18,7 @@ export default [
   'plugins/api/{access,changes,cluster,consumers,docs,downloads,health,history,keys,keys/lists,leases}',
   'plugins/api/{proposals,protection,receipts}',
   'plugins/auth/{callers,credentials,files,jwt,rights,visibility}',
-  'plugins/features/{console,consul,schemas,schemas/routes,schemas/validator,webhooks}',
+  'plugins/features/{console,consul,git/routes,schemas,schemas/routes,schemas/validator,webhooks}',
   'plugins/http/{cors,fast-path,json,problems,stalled-clients,validation}',
   'plugins/raft/{core,log,membership,peer-api,recovery,requests,runtime,snapshot-transfer,transport}',
   'storage/{apply,backup,database,engine,plan,read,rows,salvage,snapshots}',

@@ -1,14 +1,14 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import { Type } from '../../lib/schema-type.ts'
-import { assertClusterVersion } from '../../model/cluster-version.ts'
-import { joinParts, markKinds, markLimits, markPartBytes, type MarkChange } from '../../model/mark.ts'
-import { validateReference, validateTenantName } from '../../model/names.ts'
-import { readMark } from '../../storage/read/marks.ts'
-import { checkFault } from '../http/checks.ts'
-import { tenantNameLimits } from '../http/limits.ts'
-import { problems, tenantParams } from '../http/route-schemas.ts'
+import { Type } from '../../../../lib/schema-type.ts'
+import { assertClusterVersion } from '../../../../model/cluster-version.ts'
+import { joinParts, markKinds, markLimits, markPartBytes, type MarkChange } from '../../../../model/mark.ts'
+import { validateReference, validateTenantName } from '../../../../model/names.ts'
+import { readMark } from '../../../../storage/read/marks.ts'
+import { checkFault } from '../../../http/checks.ts'
+import { tenantNameLimits } from '../../../http/limits.ts'
+import { problems, tenantParams } from '../../../http/route-schemas.ts'
 
 const kind = Type.Enum([...markKinds], {
   description: 'The way of applying: `git` with `--git`, and `folder` without it.',

@@ -1,14 +1,14 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
-import { Type } from '../../lib/schema-type.ts'
+import { Type } from '../../../../lib/schema-type.ts'
 import {
   leftOutLimits, leftOutReasons, LeftOutSearch, type LeftOut,
-} from '../../storage/read/left-out/left-out-search.ts'
-import { countedKeysMax } from '../../storage/read/left-out/tenant-summaries.ts'
-import { FairSemaphore } from '../fairness/fair-semaphore.ts'
-import { consistency, problems, tenantParams, withHeaders } from '../http/route-schemas.ts'
-import { confirmInherit, inheritHeader, inheritQuery } from './inherit.ts'
+} from '../../../../storage/read/left-out/left-out-search.ts'
+import { countedKeysMax } from '../../../../storage/read/left-out/tenant-summaries.ts'
+import { FairSemaphore } from '../../../fairness/fair-semaphore.ts'
+import { consistency, problems, tenantParams, withHeaders } from '../../../http/route-schemas.ts'
+import { confirmInherit, inheritHeader, inheritQuery } from '../../../api/inherit.ts'
 
 const querystring = Type.Object({
   inherit: Type.Optional({
