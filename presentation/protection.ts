@@ -1,7 +1,7 @@
 /* Says which protection and which freezes apply to a tenant. The command line and the console use it. */
 import type { Static } from 'typebox'
 import { isWithin } from '../model/names.ts'
-import type { frozen, guardList, unfrozen } from '../plugins/api/protection/schemas.ts'
+import type { frozen, guardList, unfrozen } from '../plugins/features/delivery/routes/protection/schemas.ts'
 
 export type ProtectionList = Static<typeof guardList>
 export type ShownProtection = ProtectionList['protections'][number]

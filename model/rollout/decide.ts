@@ -1,6 +1,6 @@
 /*
  * Chooses the next action of a rollout in each phase. These functions change nothing: the driver
- * in plugins/rollouts collects the facts, and carries out the action.
+ * in plugins/features/delivery/rollouts collects the facts, and carries out the action.
  */
 import type { ProposalRecord } from '../proposal-record.ts'
 import { currentStageOf, rolloutLimits, type Retry } from '../rollout-record.ts'

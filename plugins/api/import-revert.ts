@@ -4,9 +4,9 @@ import { Type } from '../../lib/schema-type.ts'
 import { Problem, type ProblemCode } from '../../model/problem.ts'
 import { writeOf } from '../../model/proposal-record.ts'
 import { findUndoneWrites, undoneWritesMax } from '../../storage/plan/undone-writes.ts'
-import { isSubmission, type Submission } from '../proposals/submit.ts'
+import { isSubmission, type Submission } from '../features/delivery/proposals/submit.ts'
 import type { WriteRequest } from '../writes/index.ts'
-import { consumedFor } from './consumed-for.ts'
+import { consumedFor } from '../features/delivery/consumers/consumed-for.ts'
 
 export const isRevert = Type.Optional(Type.Boolean({
   description: `States that the changes only take back up to ${undoneWritesMax} earlier writes, ` +

@@ -14,15 +14,15 @@ import type { Compare } from '../../model/types.ts'
 import { writeStartOf } from '../../storage/read/write-bounds.ts'
 import { checkFault } from '../http/checks.ts'
 import { newMessage, newTags, problems, writeHeaders } from '../http/route-schemas.ts'
-import { isSubmission, submit } from '../proposals/submit.ts'
+import { isSubmission, submit } from '../features/delivery/proposals/submit.ts'
 import type { SuccessfulOutcome, WriteRequest } from '../writes/index.ts'
 import { assertUndoable, change, expectationOf, operationOf } from './import-changes.ts'
 import { checkCommit, statedCommit } from './import-commit.ts'
 import { admitRevert, isRevert } from './import-revert.ts'
 import { markChange } from '../features/git/routes/marks.ts'
 import { skippedChecks } from './planned-write.ts'
-import { acceptSubmission, renderStaging } from './proposals/render.ts'
-import { plannedStaging, submission, submitted } from './proposals/schemas.ts'
+import { acceptSubmission, renderStaging } from '../features/delivery/routes/proposals/render.ts'
+import { plannedStaging, submission, submitted } from '../features/delivery/routes/proposals/schemas.ts'
 
 /** Interval between reads of the history while a snapshot is being installed. */
 const retryMs = 50

@@ -6,7 +6,7 @@ import { changeType, data } from '../http/route-schemas.ts'
 import { checkFault } from '../http/checks.ts'
 import { sendJson } from '../http/send-json.ts'
 import type { PlanResult } from './run-plan.ts'
-import { acceptSubmission, renderStaging } from './proposals/render.ts'
+import { acceptSubmission, renderStaging } from '../features/delivery/routes/proposals/render.ts'
 
 /** The fields of a change in the response. */
 export const plannedChange = {

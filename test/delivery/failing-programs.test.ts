@@ -1,5 +1,5 @@
 import t from 'tap'
-import { fairOrder } from '../../plugins/consumers/fair-order.ts'
+import { fairOrder } from '../../plugins/features/delivery/consumers/fair-order.ts'
 import { bearer, files } from '../auth/files.ts'
 import { secure } from '../auth/secured.ts'
 import { production, put, startTeam } from '../proposals/team.ts'

@@ -1,8 +1,8 @@
 import { test } from 'tap'
 import { judge } from '../../model/verdict/judge.ts'
-import { Attendance } from '../../plugins/consumers/attendance.ts'
-import { Recorder } from '../../plugins/consumers/recorder.ts'
-import { Rosters } from '../../plugins/consumers/rosters.ts'
+import { Attendance } from '../../plugins/features/delivery/consumers/attendance.ts'
+import { Recorder } from '../../plugins/features/delivery/consumers/recorder.ts'
+import { Rosters } from '../../plugins/features/delivery/consumers/rosters.ts'
 import { matches } from '../support/matches.ts'
 
 const hours = 3600

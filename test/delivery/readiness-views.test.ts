@@ -1,7 +1,7 @@
 /* Readiness and jobs in lists, metrics, plans and the output of commands. */
 import t from 'tap'
 import type { Readiness } from '../../model/consumer.ts'
-import { unreadyMs } from '../../plugins/consumers/failures.ts'
+import { unreadyMs } from '../../plugins/features/delivery/consumers/failures.ts'
 import { commandsOf } from '../app/command.ts'
 import { Fleet, type Instance } from '../rollouts/fleet.ts'
 import { containing, matches } from '../support/matches.ts'

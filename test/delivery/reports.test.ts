@@ -1,5 +1,5 @@
 import { test } from 'tap'
-import { isSilent, Reports, type Report } from '../../plugins/consumers/reports.ts'
+import { isSilent, Reports, type Report } from '../../plugins/features/delivery/consumers/reports.ts'
 
 const report = (name: string, fields: Partial<Report> = {}): Report => (
   { tenants: [1], name, instance: '', revision: 1, inherit: false, intervalSeconds: 5, ...fields })

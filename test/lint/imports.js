@@ -49,7 +49,7 @@ const layers = {
   'plugins/api/': ['plugins/', '!plugins/features/console/', 'discovery/', 'storage/', ...base],
   'plugins/features/console/': base,
   'plugins/features/': ['plugins/', 'discovery/', 'storage/', ...base],
-  'plugins/rollouts/': aboveServices,
+  'plugins/features/delivery/rollouts/': aboveServices,
   'plugins/retention/': aboveServices,
   'plugins/': ['plugins/http/', 'plugins/connections/', 'plugins/raft/core/', 'discovery/', 'storage/', ...base],
   'plugins/raft/core/': [],

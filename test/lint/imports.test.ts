@@ -26,7 +26,7 @@ test('refuses each kind of import from a higher layer', async (t) => {
     ['model/new.ts', "import '../lib/disk/directory.ts'"],
     ['model/new.ts', "import 'node:fs'"],
     ['model/new.ts', "import 'yaml'"],
-    ['plugins/proposals/new.ts', "import '../rollouts/index.ts'"],
+    ['plugins/features/delivery/proposals/new.ts', "import '../rollouts/index.ts'"],
     ['plugins/raft/new.ts', "import '../retention/index.ts'"],
     ['lib/new.ts', "import '../model/names.ts'"],
     ['formats/new.ts', "import '../storage/rows/keys.ts'"],
@@ -62,7 +62,7 @@ test('refuses an import that closes a cycle', async (t) => {
 test('refuses an import that closes a cycle of folders, at any depth', async (t) => {
   for (const [file, text, cycle] of [
     ['plugins/auth/new.ts', "import '../writes/memory-of.ts'", 'plugins/auth/ -> plugins/writes/ -> plugins/auth/'],
-    ['plugins/writes/new.ts', "import type {} from '../proposals/submit.ts'", 'plugins/writes/ -> plugins/proposals/ -> plugins/writes/'],
+    ['plugins/writes/new.ts', "import type {} from '../proposals/submit.ts'", 'plugins/writes/ -> plugins/features/delivery/proposals/ -> plugins/writes/'],
     ['plugins/auth/jwt/new/new.ts', "await import('../../../writes/index.ts')", 'plugins/auth/ -> plugins/writes/ -> plugins/auth/'],
     ['plugins/raft/runtime/new.ts', "export * from '../requests/router.ts'", 'plugins/raft/runtime/ -> plugins/raft/requests/ -> plugins/raft/runtime/'],
   ] as const) t.match((await faultsOf(file, text)).join(), `Folder cycle: ${cycle}, because `, file)

@@ -18,7 +18,7 @@ test('limits new and rewritten folders to 100 columns and 20 branches', async (t
   for (const file of [
     'new/file.ts', 'plugins/new/file.ts', 'plugins/raft/core/new/file.ts', 'cli/commands/new/file.ts',
     'console/pages/new/file.tsx', 'clients/node/src/new/file.ts', 'tools/new/file.js',
-    'cli/writes/file.ts', 'plugins/writes/file.ts', 'plugins/rollouts/file.ts', 'plugins/trials/file.ts',
+    'cli/writes/file.ts', 'plugins/writes/file.ts', 'plugins/features/delivery/rollouts/file.ts', 'plugins/features/delivery/trials/file.ts',
     'model/rollout/file.ts', 'model/verdict/watch.ts',
   ]) {
     t.strictSame(await brokenLimits(file, 100, 20), [], file)

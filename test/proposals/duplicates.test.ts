@@ -1,5 +1,5 @@
 import t from 'tap'
-import { storeOnce } from '../../plugins/proposals/duplicates.ts'
+import { storeOnce } from '../../plugins/features/delivery/proposals/duplicates.ts'
 import { run } from '../app/command.ts'
 import { matches } from '../support/matches.ts'
 import { production, put, startTeam } from './team.ts'

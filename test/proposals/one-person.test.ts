@@ -1,5 +1,5 @@
 import t from 'tap'
-import { peopleOf } from '../../plugins/proposals/author.ts'
+import { peopleOf } from '../../plugins/features/delivery/proposals/author.ts'
 import { withSecret, type Credentials } from '../auth/secured.ts'
 import { startIssuer } from '../support/issuer.ts'
 import { matches } from '../support/matches.ts'

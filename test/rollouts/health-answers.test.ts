@@ -1,6 +1,6 @@
 import t from 'tap'
 import type { HealthResult } from '../../model/rollout/health-log.ts'
-import { callHealthCheck } from '../../plugins/rollouts/health-check.ts'
+import { callHealthCheck } from '../../plugins/features/delivery/rollouts/health-check.ts'
 import { matches } from '../support/matches.ts'
 import { startEndpoint } from './endpoint.ts'
 

@@ -1,8 +1,8 @@
 import t from 'tap'
 import type { HealthCheck } from '../../model/rollout-record.ts'
-import { callHealthCheck } from '../../plugins/rollouts/health-check.ts'
-import { namesInstances } from '../../plugins/rollouts/health-urls.ts'
-import { healthRequests } from '../../plugins/rollouts/health-urls.ts'
+import { callHealthCheck } from '../../plugins/features/delivery/rollouts/health-check.ts'
+import { namesInstances } from '../../plugins/features/delivery/rollouts/health-urls.ts'
+import { healthRequests } from '../../plugins/features/delivery/rollouts/health-urls.ts'
 import { startEndpoint } from './endpoint.ts'
 
 type Programs = Record<string, string[]>

@@ -1,5 +1,5 @@
 import t from 'tap'
-import { callHealthCheck } from '../../plugins/rollouts/health-check.ts'
+import { callHealthCheck } from '../../plugins/features/delivery/rollouts/health-check.ts'
 import { startNode } from '../support/node.ts'
 import { waitFor } from '../support/wait-for.ts'
 import { startEndpoint } from './endpoint.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { gunzipSync } from 'node:zlib'
 import t, { type Test } from 'tap'
-import { abortWrite } from '../../plugins/proposals/step-writes.ts'
+import { abortWrite } from '../../plugins/features/delivery/proposals/step-writes.ts'
 import type { Credentials } from '../auth/secured.ts'
 import { put, startTeam } from '../proposals/team.ts'
 import { containing, matches } from '../support/matches.ts'

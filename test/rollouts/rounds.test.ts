@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises'
 import { test } from 'tap'
 import { asSharedWork } from '../../lib/pacing/own-time.ts'
 import type { ProposalRecord } from '../../model/proposal-record.ts'
-import { Rounds } from '../../plugins/proposals/rounds.ts'
+import { Rounds } from '../../plugins/features/delivery/proposals/rounds.ts'
 
 const recordOf = (owner: string): ProposalRecord => ({ author: { roots: [owner] } } as ProposalRecord)
 

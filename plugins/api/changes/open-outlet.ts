@@ -3,8 +3,8 @@ import { ResponseOutlet, type Outlet } from '../../feed/outlet.ts'
 import { SocketOutlet } from '../../feed/socket-outlet.ts'
 import type { Framing } from '../../feed/tail.ts'
 import { acceptWebSocket, asksForWebSocket, hasWebSockets } from '../../http/websocket.ts'
-import { socketReports } from '../consumers/socket-reports.ts'
-import { tenantOfFeed } from './track-consumer.ts'
+import { socketReports } from '../../features/delivery/routes/consumers/socket-reports.ts'
+import { tenantOfFeed } from '../../features/delivery/routes/consumers/track-consumer.ts'
 
 const mediaTypes = { sse: 'text/event-stream; charset=utf-8', ndjson: 'application/x-ndjson; charset=utf-8' }
 

@@ -19,14 +19,14 @@ import {
   change, exampleChange, keyParams, messageHeader, newMessage, problems, revision, tenantParams,
 } from '../../http/route-schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
-import { isSubmission } from '../../proposals/submit.ts'
-import { deletesLeftover } from '../../rollouts/leftovers.ts'
+import { isSubmission } from '../../features/delivery/proposals/submit.ts'
+import { deletesLeftover } from './leftovers.ts'
 import { runPlan } from '../run-plan.ts'
 import { pastQuery, pastRevisionOf } from '../past-revision.ts'
 import { plannedChange, planNotes, rejectIdempotencyKey, sendPlan } from '../planned-write.ts'
-import { plannedStaging, submission, submitted } from '../proposals/schemas.ts'
+import { plannedStaging, submission, submitted } from '../../features/delivery/routes/proposals/schemas.ts'
 import { historyQuery, nextBefore, tenantHistoryRoute } from './tenant-history.ts'
-import { tenantRolloutsRoute } from './tenant-rollouts.ts'
+import { tenantRolloutsRoute } from '../../features/delivery/routes/tenant-rollouts.ts'
 import { undoRoute } from './undo.ts'
 
 export const history = Type.Object({

@@ -9,8 +9,8 @@ import { readWholeWrite, type WholeWrite } from '../../../storage/plan/whole-wri
 import { tenantNameOf, type Change } from '../../../storage/rows/change.ts'
 import type { Access } from '../../auth/callers/caller.ts'
 import type { DataRole } from '../../auth/rights/rights.ts'
-import { locate } from '../../proposals/locate.ts'
-import { Permitted } from '../../proposals/permitted.ts'
+import { locate } from '../../features/delivery/proposals/locate.ts'
+import { Permitted } from '../../features/delivery/proposals/permitted.ts'
 
 /** An error names at most this many parts of a write. */
 const partsMax = 10

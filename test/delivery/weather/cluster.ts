@@ -1,6 +1,6 @@
-import { Exchange, type Query } from '../../../plugins/consumers/exchange.ts'
-import { Reports, type Report } from '../../../plugins/consumers/reports.ts'
-import { Rosters, type Delta } from '../../../plugins/consumers/rosters.ts'
+import { Exchange, type Query } from '../../../plugins/features/delivery/consumers/exchange.ts'
+import { Reports, type Report } from '../../../plugins/features/delivery/consumers/reports.ts'
+import { Rosters, type Delta } from '../../../plugins/features/delivery/consumers/rosters.ts'
 import { Events, type Action } from '../../simulation/environment/events.ts'
 
 const consumersMax = 20_000

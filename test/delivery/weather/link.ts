@@ -1,4 +1,4 @@
-import type { Report } from '../../../plugins/consumers/reports.ts'
+import type { Report } from '../../../plugins/features/delivery/consumers/reports.ts'
 import type { Random } from '../../support/random.ts'
 import type { Cluster, Node, State, Stream } from './cluster.ts'
 

@@ -1,6 +1,6 @@
 /* Programs with a readiness probe, under `run` or with a library. */
-import type { Report } from '../../../plugins/consumers/reports.ts'
-import { processKey } from '../../../plugins/consumers/sighting.ts'
+import type { Report } from '../../../plugins/features/delivery/consumers/reports.ts'
+import { processKey } from '../../../plugins/features/delivery/consumers/sighting.ts'
 import type { Random } from '../../support/random.ts'
 import type { Cluster, State } from './cluster.ts'
 import { Link } from './link.ts'

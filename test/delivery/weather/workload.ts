@@ -1,5 +1,5 @@
 /* A program for which a controller reports. The instances keep their state while the controller is away. */
-import type { Report } from '../../../plugins/consumers/reports.ts'
+import type { Report } from '../../../plugins/features/delivery/consumers/reports.ts'
 import type { Random } from '../../support/random.ts'
 import type { Cluster, State } from './cluster.ts'
 import { Link } from './link.ts'

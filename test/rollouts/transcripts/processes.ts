@@ -3,8 +3,8 @@ import { servedTrialOf } from '../../../model/rollout-record.ts'
 import { currentPickOf, trialPartOf } from '../../../model/trial.ts'
 import { judge } from '../../../model/verdict/judge.ts'
 import type { End, Process, Verdict } from '../../../model/verdict/types.ts'
-import type { Scope, VerdictQuery } from '../../../plugins/consumers/inquiries.ts'
-import type { Member, Members } from '../../../plugins/consumers/members.ts'
+import type { Scope, VerdictQuery } from '../../../plugins/features/delivery/consumers/inquiries.ts'
+import type { Member, Members } from '../../../plugins/features/delivery/consumers/members.ts'
 import type { Database } from '../../../storage/database/database.ts'
 
 export interface ScriptedProcess {

@@ -1,5 +1,5 @@
 /* Records the rollouts of the two simulations. */
-import type { LeaderContext } from '../../../plugins/proposals/keeper.ts'
+import type { LeaderContext } from '../../../plugins/features/delivery/proposals/keeper.ts'
 import { runRollout } from '../../delivery/weather/percentages.ts'
 import { currentCode } from '../../simulation/environment/code-under-test.ts'
 import { simulate } from '../../simulation/simulation.ts'

@@ -1,7 +1,7 @@
 import type { Update } from '../../../model/proposal-record.ts'
 import type { Rollout, Stage } from '../../../model/rollout-record.ts'
 import type { WriteDraft } from '../../../model/types.ts'
-import type { LeaderContext } from '../../../plugins/proposals/keeper.ts'
+import type { LeaderContext } from '../../../plugins/features/delivery/proposals/keeper.ts'
 
 export type Run = [title: string, run: (transcript: Transcript) => Promise<void>]
 

@@ -1,7 +1,7 @@
 import { encodeCollectionUpdate } from '../../../model/collection-update.ts'
 import { writeOf, type ProposalRecord } from '../../../model/proposal-record.ts'
 import type { Operation, CommandDraft, SingleCommand } from '../../../model/types.ts'
-import { stepWrite } from '../../../plugins/proposals/step-writes.ts'
+import { stepWrite } from '../../../plugins/features/delivery/proposals/step-writes.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { startProposal } from '../../support/database/start-proposal.ts'
 import { LastWriteCheck } from '../checks/last-writes.ts'

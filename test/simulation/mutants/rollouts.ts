@@ -9,7 +9,7 @@ export const rolloutMutants: readonly Mutant[] = [
     name: 'a new leader repeats a step of a rollout',
     mistake: 26,
     edits: [{
-      file: 'plugins/rollouts/run.ts',
+      file: 'plugins/features/delivery/rollouts/run.ts',
       find: 'const phase = phaseOf(this.#record, facts, tracker)',
       replace: `const phase = phaseOf(this.#record, facts, tracker)
         if (phase.name === 'baking' && !this.hasConfirmed) phase.name = 'confirmed'
@@ -60,7 +60,7 @@ export const rolloutMutants: readonly Mutant[] = [
   {
     name: 'the undo of a last write overwrites a later write',
     mistake: 27,
-    edits: [{ file: 'plugins/rollouts/last-write.ts', find: 'compare: undo.compare,', replace: '' }],
+    edits: [{ file: 'plugins/features/delivery/rollouts/last-write.ts', find: 'compare: undo.compare,', replace: '' }],
     seed: 622,
     invariant: 'later writes stay',
   },

@@ -1,6 +1,6 @@
 import type { Mutant } from './mutant.ts'
 
-const run = 'plugins/rollouts/run.ts'
+const run = 'plugins/features/delivery/rollouts/run.ts'
 const step = 'storage/apply/proposal-step.ts'
 
 /** Bugs in trials. A trial that reaches the disk is in test/delivery/model/copy-on-disk.test.ts. */
@@ -12,7 +12,7 @@ export const trialMutants: readonly Mutant[] = [
       { file: run, find: '    this.#term = term\n', replace: '    this.#term = term; this.factor = record.rollout.trial ? 2 : 1\n' },
       { file: run, find: 'const trial = view.fillPlaces()', replace: 'view.factor = this.factor; const trial = view.fillPlaces()' },
       {
-        file: 'plugins/rollouts/audiences/trial.ts',
+        file: 'plugins/features/delivery/rollouts/audiences/trial.ts',
         find: '(confirming, stage)',
         replace: '(confirming, { ...stage, percent: this.#view.factor * stage.percent })',
       },
@@ -23,7 +23,7 @@ export const trialMutants: readonly Mutant[] = [
   {
     name: 'the confirmation of an earlier trial counts',
     mistake: 28,
-    edits: [{ file: 'plugins/trials/trial-view.ts', find: 'partsOf(trial).includes(this.part!)', replace: 'trial !== undefined' }],
+    edits: [{ file: 'plugins/features/delivery/trials/trial-view.ts', find: 'partsOf(trial).includes(this.part!)', replace: 'trial !== undefined' }],
     seed: 341,
     invariant: 'confirmed waves',
   },
@@ -37,7 +37,7 @@ export const trialMutants: readonly Mutant[] = [
   {
     name: 'a trial ignores a later override',
     mistake: 29,
-    edits: [{ file: 'plugins/trials/effects.ts', find: 'if (effect.learn(change))', replace: 'if (false)' }],
+    edits: [{ file: 'plugins/features/delivery/trials/effects.ts', find: 'if (effect.learn(change))', replace: 'if (false)' }],
     seed: 107,
     invariant: 'readable differences',
   },
@@ -46,7 +46,7 @@ export const trialMutants: readonly Mutant[] = [
     mistake: 29,
     edits: [
       { file: step, find: 'servedTrialOf(rollout)?.steps !== servedTrialOf(record.rollout)?.steps', replace: '!servedTrialOf(rollout) !== !servedTrialOf(record.rollout)' },
-      { file: 'plugins/trials/delivery.ts', find: 'isDue: () => {', replace: 'isDue: () => { this.#readTrials()' },
+      { file: 'plugins/features/delivery/trials/delivery.ts', find: 'isDue: () => {', replace: 'isDue: () => { this.#readTrials()' },
     ],
     seed: 17,
     invariant: 'fresh revision',

@@ -1,6 +1,6 @@
 import type { StageRequest } from '../../../model/rollout-record.ts'
 import type { Operation, WriteDraft } from '../../../model/types.ts'
-import { planRollout } from '../../../plugins/proposals/stages.ts'
+import { planRollout } from '../../../plugins/features/delivery/proposals/stages.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { planProposalContent } from '../../../storage/plan/proposal-content.ts'
 

@@ -1,0 +1,138 @@
+import { groupBy } from '../../../../../lib/group-by.ts'
+import { isWithin, parentOf } from '../../../../../model/names.ts'
+import type { ProposalRecord } from '../../../../../model/proposal-record.ts'
+import {
+  currentStageOf, isTrialStage, withCurrentStage, type HealthTarget, type Rollout, type Stage,
+} from '../../../../../model/rollout-record.ts'
+import type { Advance, Judged, Setback } from '../../../../../model/rollout/facts.ts'
+import { pauseFor, pauseForGaps, type Pause } from '../../../../../model/rollout/reasons.ts'
+import type { Timing } from '../../../../../model/verdict/watch.ts'
+import type { Database } from '../../../../../storage/database/database.ts'
+import { controllerGapOf, type Crew } from '../../trials/crews.ts'
+import { cheapCrewsOf, crewsOfStage } from '../../trials/stage-scope.ts'
+import type { TrialView } from '../../trials/trial-view.ts'
+import { widenTrial, type Widening } from '../../trials/widen-trial.ts'
+import { isUnderWay } from '../overlap.ts'
+import { healthTargetOf, type Audience, type StageStart } from './audience.ts'
+
+/** The processes that the leader picks. They have the values while the record names them. */
+export class TrialAudience implements Audience {
+  readonly #view: TrialView
+  readonly #record: ProposalRecord
+  readonly #rollout: Rollout
+  readonly #cheap: ReadonlySet<Crew>
+
+  constructor (database: Database, view: TrialView, record: ProposalRecord) {
+    this.#cheap = cheapCrewsOf(database, view)
+    this.#view = view
+    this.#record = record
+    this.#rollout = record.rollout!
+  }
+
+  async start (stage: Stage): Promise<StageStart | null> {
+    const wave = this.#nextWave(this.#rollout, stage)
+    const advance = wave ?? { rollout: this.#rollout }
+    const { trial } = advance.rollout
+    if (trial === undefined) return null
+    // The places of earlier stages count, unless the stage is only for other tenants.
+    const isWithoutProcess = stage.group !== undefined && wave === null && !this.#hasPlaces(stage)
+    if (isWithoutProcess) return null
+    return { ...advance, rollout: { ...advance.rollout, trial: { ...trial, moved: [] } }, stage }
+  }
+
+  widen (stage: Stage): Advance | null {
+    // A stage that bakes gets no more processes, unless other writes have taken the values out of
+    // the trials of all that it has.
+    const isTried = this.#view.crews.some(({ places }) => places.length > 0)
+    if (stage.state === 'baking' && isTried) return null
+    const confirming = withCurrentStage(this.#rollout, { bakedMs: 0, state: 'confirming' })
+    return this.#nextWave(confirming, stage)
+  }
+
+  /** All stages with a percentage share one trial, so it has one verdict. */
+  judge (timingOf: (stage: Stage | undefined) => Timing): Judged[] {
+    const current = currentStageOf(this.#rollout)
+    const stage = current !== undefined && isTrialStage(current) ? current : undefined
+    return [{ verdict: this.#view.judge(timingOf(stage)), stage, isEmpty: false, habits: [] }]
+  }
+
+  setbackOf ({ verdict }: Judged): Setback | null {
+    return this.#view.setbackOf(verdict)
+  }
+
+  async healthTargets (stage: Stage): Promise<HealthTarget[]> {
+    const picked = this.#view.picked.filter(({ tenantId }) => this.#isFor(stage, tenantId))
+    const byTenant = groupBy(picked, ({ tenant }) => tenant)
+    return [...byTenant].map(([tenant, instances]) => healthTargetOf(stage, tenant, instances))
+  }
+
+  /** Plans the next wave of the processes that no stage has reached. */
+  widenRest (goal: 'rest' | 'newcomers'): Widening {
+    const hasPassed = this.#rollout.stages.some(({ state }) => state === 'passed')
+    return widenTrial(this.#view, goal, { cheap: this.#cheap, hasPassed })
+  }
+
+  /** Returns a reason why no stage, no wave and no last write may start now. */
+  findObstacle (): Pause | null {
+    const { gaps, crews } = this.#view
+    // A program whose processes are unknown for the moment would get no canary.
+    if (gaps.length > 0) return pauseForGaps(gaps)
+    const away = crews.find(({ lacksController }) => lacksController)
+    if (away !== undefined) return pauseForGaps([controllerGapOf(away)])
+    for (const { sample, places, isReconnecting, mayRecover } of crews) {
+      if (places.length > 0) continue
+      const instances = `instances of ${sample.name} in ${sample.tenant}`
+      if (isReconnecting) return pauseForGaps([`The ${instances} are reconnecting.`])
+      if (mayRecover) return pauseFor('recovering', `the ${instances} are not ready`)
+    }
+    return isUnderWay(this.#record) ? null : this.#findObstacleToStart()
+  }
+
+  #findObstacleToStart (): Pause | null {
+    const lacking = this.#view.lacking(this.#rollout.retry?.awaits)
+    if (lacking !== undefined) {
+      const name = lacking.slice(lacking.indexOf(' ') + 1)
+      const reason = `the second attempt waits until the instances of ${name} are back`
+      return pauseFor('recovering', reason)
+    }
+    const untested = this.#findUntestedTenant()
+    if (untested === undefined) return null
+    const reason = `no ring of ${untested} has an instance, and its own do not accept trials`
+    return pauseFor('no-consumers', reason)
+  }
+
+  /** Finds a changed tenant that would pass only because the ring of another one has a consumer. */
+  #findUntestedTenant (): string | undefined {
+    const rings = this.#rollout.stages.flatMap((stage) => stage.rings.map(({ name }) => name))
+    const running = this.#view.crews.filter(({ free, untried }) => free.length + untried.length > 0)
+    const used = rings.filter((ring) => running.some(({ sample }) => isWithin(sample.tenant, ring)))
+    if (used.length === 0) return undefined
+    const tested = new Set(used.map(parentOf))
+    const changed = rings.map(parentOf).filter((tenant) => this.#record.tenants.includes(tenant))
+    const untested = new Set(changed.filter((tenant) => !tested.has(tenant)))
+    const found = running.find((crew) => untested.has(crew.sample.tenant) && refusesTrials(crew))
+    return found?.sample.tenant
+  }
+
+  #nextWave (rollout: Rollout, stage: Stage): Advance | null {
+    const cheap = this.#cheap
+    const included = crewsOfStage(this.#view, stage, this.#rollout.stages, cheap)
+    const next = widenTrial(this.#view, stage.percent!, { cheap, included })
+    // A limit also stops the waves of the rest, and the event of the last write names it.
+    if (next.type !== 'wave') return null
+    return { rollout: { ...rollout, trial: next.trial }, wave: next.wave }
+  }
+
+  #hasPlaces (stage: Stage): boolean {
+    return this.#view.crews.some(({ sample, places }) => (
+      places.length > 0 && this.#isFor(stage, sample.tenantId)))
+  }
+
+  #isFor (stage: Stage, tenant: number): boolean {
+    return this.#view.isOf(stage, this.#rollout.stages, tenant)
+  }
+}
+
+function refusesTrials ({ free, untried }: Crew): boolean {
+  return free.length === 0 && untried.some(({ cause }) => cause === 'library')
+}

@@ -1,0 +1,174 @@
+import type { ProblemCode } from '../../../../model/problem.ts'
+import {
+  writeOf, type NewEvent, type ProposalRecord, type Transition,
+} from '../../../../model/proposal-record.ts'
+import { noReach, type GuardReach } from '../../../../model/protection.ts'
+import type { Rollout } from '../../../../model/rollout-record.ts'
+import { decideLastWrite, type LastWriteVerdicts } from '../../../../model/rollout/decide.ts'
+import { shortText, type Failure } from '../../../../model/rollout/reasons.ts'
+import type { WriteDraft } from '../../../../model/types.ts'
+import type { Habit, Verdict } from '../../../../model/verdict/types.ts'
+import { Watch } from '../../../../model/verdict/watch.ts'
+import { planUndo } from '../../../../storage/plan/undo.ts'
+import { readWholeWrite } from '../../../../storage/plan/whole-write.ts'
+import { Guards } from '../../../../storage/rows/guards.ts'
+import { ownerOfProposal } from '../../../../storage/rows/proposals.ts'
+import type { VerdictQuery } from '../consumers/inquiries.ts'
+import { assertApplied, conflictCodes, stepWrite } from '../proposals/step-writes.ts'
+import type { RolloutContext } from './context.ts'
+import { queryFor } from './queries.ts'
+import { isRefusal } from './write-errors.ts'
+
+const lookMs = 1000
+
+/** A new plan of the undo can succeed after these errors. */
+const temporaryCodes: readonly ProblemCode[] = [...conflictCodes, 'WRITE_TIMEOUT', 'HOOK_FAILED']
+
+type WatchOutcome = NonNullable<Rollout['outcome']>
+
+/** Drives the watch of the last write of a rollout, under the leader of one term. */
+export class LastWriteRun {
+  readonly #context: RolloutContext
+  readonly #term: number
+  readonly #watch: Watch
+  #habits: Habit[] | undefined
+  #lookAt = 0
+  /** The ids of the guarded tenants that the undo would change, as of one state of the guards. */
+  #reached: { guards: Guards, holders: Set<number> } | undefined
+
+  constructor (context: RolloutContext, term: number, record: ProposalRecord) {
+    this.#context = context
+    this.#term = term
+    this.#watch = new Watch('last-write', { bakeMs: record.rollout!.watchSeconds! * 1000 })
+  }
+
+  isDue (): boolean {
+    return this.#context.now() >= this.#lookAt
+  }
+
+  /** @throws the error of a read or a write. A later call tries again. */
+  async look (record: ProposalRecord): Promise<void> {
+    const watch = this.#watch
+    const lookedAt = this.#context.now()
+    this.#lookAt = lookedAt + lookMs
+    const isRestored = record.rollout!.clusterId !== this.#context.database.clusterId
+    if (isRestored) {
+      const summary = 'the cluster was restored or recovered'
+      return await this.#warn(record, { result: 'unknown', summary })
+    }
+
+    watch.countBaking(lookedAt)
+    const verdicts = await this.#judge(record, lookedAt)
+    watch.countWaiting(lookedAt, verdicts.guarded)
+    if (verdicts.guarded.result === 'good') watch.pass(lookedAt)
+
+    const action = decideLastWrite(record, verdicts, watch)
+    switch (action.type) {
+      case 'wait':
+        return
+      case 'undo':
+        return await this.#undo(record, action)
+      case 'warn':
+        return await this.#warn(record, action)
+      case 'end':
+        return await this.#end(record, { rollout: withOutcome(record, action) })
+    }
+  }
+
+  async #judge (record: ProposalRecord, lookedAt: number): Promise<LastWriteVerdicts> {
+    const { database: { catalog }, judge } = this.#context
+    const tenants = record.tenants.flatMap((name) => catalog.tenantByName(name)?.id ?? [])
+    const query: VerdictQuery = {
+      ...queryFor(catalog, tenants, writeOf(record)!),
+      ...this.#watch.timing(lookedAt),
+      habits: this.#habits,
+    }
+    const overall = await judge(ownerOfProposal(record), query)
+    const guarded = overall.result === 'bad' ? await this.#judgeGuarded(record, query) : null
+    this.#habits = overall.habits
+    return { overall, guarded: guarded ?? overall }
+  }
+
+  /**
+   * An undo passes protections and freezes, and any reader can invent a failure. Returns the
+   * verdict of only the consumers inside the freezes that the undo would reach, or else inside the
+   * protections. Returns null without both.
+   */
+  async #judgeGuarded (record: ProposalRecord, query: VerdictQuery): Promise<Verdict | null> {
+    const { database, judge } = this.#context
+    const guards = Guards.of(database.settings)
+    if (guards === null) return null
+    if (this.#reached?.guards !== guards) {
+      const { protections, freezes } = await this.#reachOfUndo(record)
+      const entries = freezes.length > 0 ? freezes : protections
+      if (entries.length === 0) return null
+      this.#reached = { guards, holders: new Set(entries.map(({ path }) => path.at(-1)!)) }
+    }
+    const { holders } = this.#reached
+    const includes = (id: number): boolean => (
+      query.includes!(id) && guards.isUnder(database.catalog, id, holders))
+    return await judge(ownerOfProposal(record), { ...query, includes })
+  }
+
+  async #reachOfUndo (record: ProposalRecord): Promise<GuardReach> {
+    try {
+      const { repair, ...write } = await this.#undoWrite(record, { reason: '' })
+      return await this.#context.database.reachOf(write)
+    } catch (error) {
+      if (!isRefusal(error)) throw error
+      // The undo itself fails in the same way.
+      return noReach
+    }
+  }
+
+  async #undo (record: ProposalRecord, failure: Failure): Promise<void> {
+    try {
+      assertApplied(await this.#context.propose(await this.#undoWrite(record, failure)))
+    } catch (error) {
+      if (!isRefusal(error)) throw error
+      const triesAgain = temporaryCodes.includes(error.code) && !this.#watch.isOverdue()
+      if (triesAgain) return
+      const summary = `the undo has failed with ${error.code}: ${failure.reason}`
+      await this.#warn(record, { result: 'bad', summary })
+    }
+  }
+
+  /** @throws Problem UNDO_CONFLICT, UNDO_TOO_LARGE, REVISION_TRIMMED */
+  async #undoWrite (record: ProposalRecord, failure: Failure): Promise<WriteDraft> {
+    const { reason, failedTenant } = failure
+    const { database } = this.#context
+    const rollout = withOutcome(record, { result: 'bad', summary: reason })
+    const event: NewEvent = { type: 'undone', reason, ...failedTenant && { failedTenant } }
+    const step = stepWrite(record, { state: 'undone', event, rollout, term: this.#term })
+    const whole = await readWholeWrite(database, writeOf(record)!.revision, () => {})
+    const undo = await planUndo(database, whole, { authored: step, assertAllowed: () => {} })
+    // A hook can demand something in the message, such as a ticket.
+    const original = record.message === undefined ? '' : `: ${record.message}`
+    const message = `Undo rollout ${record.id}${original}`
+    return {
+      ...step,
+      compare: undo.compare,
+      then: undo.changes.map(({ before, inherited, newest, ...rest }) => ({ ...rest, message })),
+      expectedTenantNames: undo.expectedTenantNames,
+      expectedCollections: undo.expectedCollections,
+      skipsSchemas: true,
+      repair: { aborts: [] },
+      attribution: { ...step.attribution, review: { undoneProposal: record.id } },
+    }
+  }
+
+  /** Leaves the write in place, and tells people. */
+  #warn (record: ProposalRecord, outcome: WatchOutcome): Promise<void> {
+    const event = { type: 'unconfirmed', reason: outcome.summary } as const
+    return this.#end(record, { rollout: withOutcome(record, outcome), event })
+  }
+
+  async #end (record: ProposalRecord, end: Pick<Transition, 'rollout' | 'event'>): Promise<void> {
+    const transition = { state: record.state, term: this.#term, ...end }
+    assertApplied(await this.#context.propose(stepWrite(record, transition)))
+  }
+}
+
+function withOutcome ({ rollout }: ProposalRecord, { result, summary }: WatchOutcome): Rollout {
+  return { ...rollout!, outcome: { result, summary: shortText(summary) } }
+}

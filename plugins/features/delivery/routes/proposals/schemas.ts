@@ -1,0 +1,308 @@
+import { canariesMax, canaryFailures } from '../../../../../model/exposure.ts'
+import { proposalEventTypes, proposalLimits, proposalStates } from '../../../../../model/proposal-record.ts'
+import { pauseCauses, rolloutLimits, stageStates, type PauseCause } from '../../../../../model/rollout-record.ts'
+import { instanceStates, programsListedMax, untriedCauses } from '../../../../../model/trial.ts'
+import { verdictResults } from '../../../../../model/verdict/types.ts'
+import { Type } from '../../../../../lib/schema-type.ts'
+import { messageLimits, type Limits } from '../../../../http/limits.ts'
+import { attribution, changeType, commit, data } from '../../../../http/route-schemas.ts'
+import { job, readiness, spare, workload } from '../consumers/reported-health.ts'
+import { proposalActions } from '../../proposals/permitted.ts'
+
+const time = (description: string) => Type.String({ format: 'date-time', description })
+const integer = (description: string) => Type.Integer({ minimum: 0, description })
+
+export const checkName = Type.String({ pattern: '^[a-z0-9][a-z0-9-]{0,62}$', description: 'Name of a health check in the cluster settings.' })
+
+export const canaries = Type.Array(Type.Object({
+  tenant: Type.String({ description: 'Name of the tenant.' }),
+  name: Type.String({ description: 'Name of the program.' }),
+  instance: Type.String({ description: 'Name of the instance.' }),
+  spare: Type.Optional(Type.Literal(true, { description: 'Set for an extra instance, which a controller has started for the trial.' })),
+  failure: Type.Optional(Type.Enum([...canaryFailures], { description: 'How the instance has failed with the values.' })),
+  reason: Type.Optional(Type.String({ description: 'The words of the instance about its failure.' })),
+}), { description: `Up to ${canariesMax} instances that had the values at the time of the abort. Those with a failure come first.` })
+
+const failedTenant = Type.Optional(Type.String({
+  description: 'If the cluster has aborted or undone a rollout because of an instance: the name of its tenant. Absent for the rollouts of release 0.4.0.',
+}))
+
+const exposure = Type.Object({
+  tried: integer('Number of instances that have had the values.'),
+  total: Type.Optional(integer('Number of instances that the write would have reached. Absent if the list was incomplete, or had a workload.')),
+  seconds: integer('Time from the start of the trial until it has ended for the last instance.'),
+  canaries,
+}, {
+  description: 'Shortly after an abort: how far the values have come. Absent before cluster version 5, with rings, ' +
+    'after a second attempt or a restore, and if a write or a deletion has ended the trial at once.',
+})
+
+const stageRequest = Type.Object({
+  ring: Type.String({ minLength: 1, maxLength: 255, description: 'A percentage such as `5%`: the cluster picks this part of the instances of each program, which requires cluster version 4. Or the last segment of the name of a ring, such as `canary`: the stage uses this ring of each tenant that gets a change. A ring with a name such as `5%` wins.' }),
+  seconds: Type.Integer({ minimum: 0, maximum: rolloutLimits.stageSeconds, description: 'Time for which the instances of the stage must stay healthy after they have confirmed.' }),
+  check: Type.Optional(checkName),
+}, { additionalProperties: false })
+
+export const stageRequests = Type.Array(stageRequest, { maxItems: rolloutLimits.stages, description: 'The stages, in order.' })
+
+/** The fields of a request that turn its write into a proposal or a rollout. */
+export const submission = {
+  propose: Type.Optional(Type.Boolean({
+    description: 'Stores the write as a proposal for a second person, and returns 202. Requires the roles `propose` and `read` instead of `write`, and cluster version 3.',
+  })),
+  stages: Type.Optional({
+    ...stageRequests,
+    description: 'Tries the values in these stages first, and returns 202. With `propose`, the rollout starts at the approval, and the default is the stages of the reached protections or default stages. Must be at least as careful as the stages of these protections. Also requires `read`, and cluster version 3.',
+  }),
+  rollout: Type.Optional(Type.Boolean({
+    description: 'If the write reaches a protected tenant, starts a rollout with the stages of its protection, and returns 202. Otherwise, the write is direct. A repeated request gets the running rollout. Also requires `read`.',
+  })),
+}
+
+export const reason = Type.String({
+  maxLength: proposalLimits.reasonCharacters,
+  description: 'Explains the decision to people.',
+  limits: ((config) => ({ ...messageLimits(config), maxLength: proposalLimits.reasonCharacters })) satisfies Limits,
+})
+
+/** The example must not match a proposal on a live system. */
+export const idParams = Type.Object({
+  id: Type.Integer({ minimum: 1, maximum: Number.MAX_SAFE_INTEGER, description: 'Id of the proposal or rollout.', examples: [999_999_999] }),
+})
+
+const state = Type.Enum([...proposalStates], {
+  description: '`open`: waits for an approval. `outdated`: its data has changed. `running` and `paused`: its rollout has not ended. All other states are results.',
+})
+
+const pauseMeanings: Record<PauseCause, string> = {
+  manual: 'a person has paused the rollout, and must resume it',
+  restored: 'the cluster was restored or recovered, and a person must resume the rollout',
+  'incomplete-list': 'instances can be missing, for example with a node',
+  'no-consumers': 'no ring has an instance that could try the values',
+  'empty-ring': 'the ring of a stage has lost all its instances',
+  'no-confirmation': 'an instance has not confirmed the values for a minute',
+  'health-unknown': 'the health check has no result',
+  'write-failed': 'the next write has failed or timed out, and is retried',
+  'other-rollout': 'after an unclear failure, the rollouts for these tenants run one after the other; or instances still have the values of a failed rollout',
+  recovering: 'the instances of a program are not ready, or the second attempt waits until they are back',
+  frozen: 'a tenant that the write reaches is frozen',
+}
+
+const stage = Type.Object({
+  ...stageRequest.properties,
+  ring: Type.String({ description: 'A percentage, or the last segment of the name of a ring. If the reached tenants have different stages, it also names its tenant, as in `5% of acme/production`.' }),
+  source: Type.Optional(Type.Enum(['protection', 'default'], { description: 'Where the stage comes from. Absent if the author has named it.' })),
+  percent: Type.Optional(Type.Number({ description: 'Set if the cluster picks the instances.' })),
+  tenants: Type.Array(Type.String(), { description: 'Full names of the rings. Empty with `percent`.' }),
+  state: Type.Enum([...stageStates], { description: '`pending`: its instances have the old values. `confirming`: they get the new values, and not all have confirmed them. `baking`: its time runs. `passed`: the instances were healthy for that time. `skipped`: no instance could try the values, or a person has finished the rollout early. An aborted rollout keeps the states that its stages had.' }),
+  secondsLeft: integer('Estimate of the time that the stage still has to bake.'),
+})
+
+const staging = {
+  stages: Type.Optional(Type.Array(stage, { description: 'Absent without a rollout.' })),
+  unstaged: Type.Optional(integer('With `stages`: number of changes that no stage tries, such as schemas. They happen in the last write.')),
+}
+
+export const gaps = Type.Array(Type.String(), { description: 'One sentence for each reason why instances can be missing.' })
+
+export const instancesListedMax = 2000
+
+const program = {
+  tenant: Type.String({ description: 'Name of the tenant that the program reads.' }),
+  name: Type.String({ description: 'Name of the program. A reader has chosen it.' }),
+}
+
+const hasSpare = Type.Optional(Type.Boolean({
+  description: 'True if an extra instance of the program tries the values. Nodes up to 0.4.0 omit this field.',
+}))
+
+export const forecast = Type.Optional(Type.Object({
+  programs: Type.Array(Type.Object({
+    ...program,
+    instances: integer('Number of instances that can get the values before the last write.'),
+    stages: Type.Array(Type.Integer(), { description: 'For each stage, the number of them that have the values during it.' }),
+    hasCanary: Type.Boolean({ description: 'False for a program with one instance, which gets the values after the other programs.' }),
+    hasProbe: Type.Optional(Type.Boolean({ description: 'False if an instance has no readiness probe, so that only a rejection or an end can fail a stage. Nodes up to 0.4.0 omit this field.' })),
+    hasSpare,
+  }), { description: `The first ${programsListedMax} running programs that the change reaches.` }),
+  programCount: integer('Number of all these programs.'),
+  untried: Type.Array(Type.Object({
+    ...program,
+    instances: integer('Number of instances.'),
+    cause: Type.Enum([...untriedCauses], {
+      description: '`library`: the reader does not announce trials, like the libraries up to 0.3.0. `job`: the program has declared itself a job. ' +
+        '`unwell`: the instances reject their values or keep restarting. `too-large`: the difference has more than 1 MiB.',
+    }),
+    workload: Type.Optional(Type.Boolean({ description: 'True if a controller reports for the instances, and has no spare that could try the values.' })),
+  }), { description: `The first ${programsListedMax} groups of instances that get only the last write.` }),
+  untriedCount: integer('Number of all these groups.'),
+  seconds: integer('Estimate of the time until the end of the watch of the last write, if all instances confirm at once.'),
+  gaps,
+}, { description: 'How the rollout would run with the present instances. Absent without stages, and before cluster version 4.' }))
+
+/** The member of the response to a dry run with `propose` or `stages`. */
+export const plannedStaging = Type.Optional(Type.Object({ ...staging, forecast }, { description: 'Only in a dry run with `propose` or `stages`.' }))
+
+const stored = {
+  id: integer('Id of the proposal or rollout.'),
+  needsApproval: Type.Boolean({ description: 'False for a rollout that has started without a proposal.' }),
+  ...staging,
+}
+
+const existing = Type.Optional(Type.Boolean({
+  description: 'True if nothing was stored, because this identity already has an open proposal or a running rollout with the same changes, data and stages.',
+}))
+
+export const submitted = Type.Object({ ...stored, existing, forecast }, { description: 'Stored as a proposal, or started as a rollout. The changes are not applied yet.', examples: [{ id: 17, needsApproval: true }] })
+
+const example = {
+  id: 17,
+  needsApproval: true,
+  state: 'open',
+  author: 'corp:ann',
+  message: 'Release 42',
+  tenants: ['acme/production'],
+  changeCount: 1,
+  plan: 'k3VZ0d8rT1mQ5yXw',
+  createdAt: '2026-11-23T21:45:10.057Z',
+  updatedAt: '2026-11-23T21:45:10.057Z',
+  expiresAt: '2026-12-23T21:45:10.057Z',
+  actions: ['approve', 'reject'],
+}
+
+export const proposal = Type.Object({
+  ...stored,
+  state,
+  reason: Type.Optional(Type.String({ description: 'Why the proposal has this state.' })),
+  pauseCause: Type.Optional(Type.String({
+    description: 'Only in the state `paused`. Test this field instead of `reason`, whose wording can change. ' +
+      `${pauseCauses.map((cause) => `\`${cause}\`: ${pauseMeanings[cause]}.`).join(' ')} Later releases can add causes.`,
+  })),
+  author: Type.Optional(Type.String({ description: 'Identity that made the proposal. Absent for a rollout of an anonymous caller.' })),
+  ...attribution,
+  ...commit,
+  approver: Type.Optional(Type.String({ description: 'Identity that approved the proposal.' })),
+  approverRoot: Type.Optional(Type.String({ description: 'Like `root`, for the token of the approver.' })),
+  message: Type.Optional(Type.String({ description: 'The message of the changes.' })),
+  tenants: Type.Array(Type.String(), { description: 'Names of the changed tenants, at the time of the proposal.' }),
+  changeCount: integer('Number of changes.'),
+  plan: Type.String({ description: 'Identifies the changes. To approve exactly what you have seen, send it with the approval.' }),
+  createdAt: time('Time of the proposal.'),
+  updatedAt: time('Time of the last event.'),
+  expiresAt: Type.Optional(time('Until an approval: the time at which the proposal expires.')),
+  previous: Type.Optional(integer('Once applied: the revision before the write.')),
+  revision: Type.Optional(integer('Once applied: the last revision of the write. Pass it to the undo.')),
+  replacedBy: Type.Optional(integer('Id of the proposal that has replaced this one.')),
+  erasedAt: Type.Optional(time('Set if an administrator has replaced the values, the message, the reasons and the plan with `(erased)`.')),
+  erasedBy: Type.Optional(Type.String({ description: 'Identity of that administrator.' })),
+  isWatched: Type.Optional(Type.Boolean({ description: 'True while the cluster watches the last write of a rollout, and can still undo it.' })),
+  returning: Type.Optional(integer('After an abort or before a second attempt: the number of instances that still have the values, and lose them in waves. Absent if there are none.')),
+  failedTenant,
+  exposure: Type.Optional(exposure),
+  verdict: Type.Optional(Type.Object({
+    result: Type.Enum([...verdictResults]),
+    summary: Type.String({ description: 'The known facts about the instances, in one sentence.' }),
+  }, { description: 'The result of that watch.' })),
+  actions: Type.Array(Type.Enum([...proposalActions]), { description: 'The actions that the caller may take now.' }),
+}, { examples: [example] })
+
+export const proposalPage = Type.Object({
+  proposals: Type.Array(proposal),
+  next: Type.Union([Type.Integer(), Type.Null()], { description: 'Pass it as `before` to get the next page. Null on the last page.' }),
+}, { examples: [{ proposals: [example], next: null }] })
+
+export const rolloutPage = Type.Object({ rollouts: Type.Array(proposal), next: proposalPage.properties.next }, {
+  examples: [{ rollouts: [], next: null }],
+})
+
+const exampleEvent = { type: 'proposed', sequence: 1795470310057, timestamp: example.createdAt, revision: 1042, identity: 'corp:ann' }
+
+const event = Type.Object({
+  type: Type.String({ description: `Kind of event: ${proposalEventTypes.map((type) => `\`${type}\``).join(', ')}. Later releases can add kinds.` }),
+  sequence: integer('Orders the events of all proposals. The numbers rise, but have gaps.'),
+  timestamp: time('Time of the event.'),
+  revision: integer('Revision of the data after the event.'),
+  previous: Type.Optional(integer('Revision before the event. Set only if the event has changed data.')),
+  identity: Type.Optional(Type.String({ description: 'The caller. Absent for an anonymous caller, and for the cluster itself.' })),
+  root: attribution.root,
+  ring: Type.Optional(Type.String({ description: 'In the events of a stage: its percentage, or the last segment of the name of its ring.' })),
+  reason: Type.Optional(Type.String({ description: 'Explains the event to people. It can contain the text of an instance or a hook.' })),
+  failedTenant,
+  pauseCause: Type.Optional(Type.String({ description: 'The cause of a pause, as in the rollout. Absent in the events of release 0.3.0.' })),
+})
+
+const events = Type.Array(event, { description: 'All events, oldest first.' })
+
+export const eventPage = Type.Object({
+  events: Type.Array(Type.Object({ ...event.properties, proposal }), { description: 'Oldest first. `proposal` has its current state.' }),
+  last: integer('Last sequence number that this page covers. Pass it as `since` to get the next page.'),
+  atEnd: Type.Boolean({ description: 'True if the page includes the newest event.' }),
+  missed: Type.Optional(Type.Boolean({ description: 'True if the cluster no longer has all events after `since`.' })),
+}, { examples: [{ events: [{ ...exampleEvent, proposal: example }], last: exampleEvent.sequence, atEnd: true }] })
+
+export const proposalDetails = Type.Object({
+  ...proposal.properties,
+  blocked: Type.Optional(Type.String({ description: 'Why an open proposal cannot be applied, if its author has lost the role.' })),
+  skipsSchemas: Type.Optional(Type.Boolean({ description: 'True for a revert or an undo, which schemas do not check.' })),
+  events,
+  changes: Type.Array(Type.Object({
+    type: changeType,
+    tenant: Type.String({ description: 'Name of the tenant.' }),
+    collection: Type.Optional(Type.String({ description: 'Name of the collection.' })),
+    key: Type.Optional(Type.String({ description: 'Name of the key.' })),
+    ring: Type.Optional(Type.Boolean({ description: 'True if the new tenant is a ring.' })),
+    tags: Type.Optional(Type.Array(Type.String(), { description: 'The tags of the change.' })),
+    ttlSeconds: Type.Optional(Type.Integer({ description: 'The value ends this long after it is applied.' })),
+    keepPrevious: Type.Optional(Type.Boolean({ description: 'The permanent value returns after the TTL.' })),
+    promotedFrom: Type.Optional(Type.Object({ tenant: Type.String(), revision: Type.Integer() }, { description: 'Set in a promotion.' })),
+    staged: Type.Optional(Type.Boolean({ description: 'With `stages`: false if no stage tries the change.' })),
+    inheritedFrom: Type.Optional(Type.String({ description: 'Name of the tenant that shares the value in `inherited`.' })),
+    inherited: Type.Optional(Type.Any({ description: 'The inherited value that a new key overrides, or that applies again after a deletion.' })),
+    before: Type.Optional(Type.Any({ description: 'The value that the change replaces. For a collection, its previous sharing or schemas.' })),
+    data: Type.Optional(data),
+  }), { description: 'The changes, in order.' }),
+}, {
+  examples: [{
+    ...example,
+    events: [exampleEvent],
+    changes: [{ type: 'put', tenant: 'acme/production', collection: 'settings', key: 'checkout', before: 3, data: 5 }],
+  }],
+})
+
+const consumerCounts = Type.Object({
+  current: Type.Integer(),
+  late: Type.Integer(),
+  rejected: Type.Integer(),
+  failed: Type.Integer(),
+  silent: Type.Integer(),
+}, { description: 'Number of instances in each state.' })
+
+export const rolloutDetails = Type.Object({
+  ...proposal.properties,
+  stages: Type.Array(Type.Object({ ...stage.properties, consumers: consumerCounts }), { description: 'The stages with their current instances.' }),
+  programs: Type.Optional(Type.Array(Type.Object({
+    ...program,
+    hasSpare,
+    counts: Type.Object({
+      rejected: Type.Integer(),
+      ended: Type.Integer(),
+      picked: Type.Integer(),
+      trying: Type.Integer(),
+      waiting: Type.Integer(),
+      untried: Type.Integer(),
+    }, { description: 'Number of instances in each state.' }),
+    instances: Type.Array(Type.Object({
+      instance: Type.String({ description: 'Name of the instance. A reader has chosen it.' }),
+      state: Type.Enum([...instanceStates], {
+        description: '`waiting`: it has the old values. `picked`: it gets the new ones, and has not confirmed them. `trying`: it runs with them. ' +
+          '`rejected`: it refuses them. `ended`: it has ended with them. `untried`: it gets only the last write.',
+      }),
+      readiness,
+      job,
+      workload,
+      spare,
+    }), { description: `Sorted by name. All programs together list at most ${instancesListedMax}, and omit the healthy ones with the old values first.` }),
+  }), { description: `Only while the rollout runs or is paused: the first ${programsListedMax} programs that the change reaches, in rings or not.` })),
+  gaps,
+  events,
+}, { examples: [{ ...example, stages: [], gaps: [], events: [exampleEvent] }] })

@@ -1,0 +1,300 @@
+/*
+ * Sorts the processes that a rollout reaches into those that have its trial, can get it, and
+ * cannot. A crew has the processes of one program, and a unit is one process with its forks.
+ */
+import { groupBy } from '../../../../lib/group-by.ts'
+import { partsOf, trialLimits, type Trial, type UntriedCause } from '../../../../model/trial.ts'
+import { partiesOf } from '../../../../model/verdict/parties.ts'
+import { absentMs, examine, isCrash, type Program } from '../../../../model/verdict/program.ts'
+import type { Habit, Process } from '../../../../model/verdict/types.ts'
+import { stuckMs } from '../consumers/facts.ts'
+import type { Member } from '../consumers/members.ts'
+
+/** A process with its forks. They get a trial together. */
+export interface Unit {
+  /** The id by which a trial names these processes. */
+  pick: string
+  members: Member[]
+  /** The oldest running member, or else the one that has ended last. */
+  head: Member
+}
+
+/** A position in a program that has the trial. One unit after the other fills it. */
+export interface TrialPlace {
+  /** The units that have filled it, oldest first. Never empty. The last one has the trial. */
+  picks: string[]
+  /** The unit of the last pick. Undefined if no node knows its process. */
+  unit: Unit | undefined
+}
+
+/** The processes of one program that count together. See `partiesOf`. */
+export interface Crew {
+  /** Not unique: a program whose processes have several owners can have several crews. */
+  program: string
+  /** Any of the processes, for the names. */
+  sample: Member
+  /** By pick. Includes the units that have ended. */
+  units: Map<string, Unit>
+  /** Empty until a wave has picked a process of this crew. */
+  places: TrialPlace[]
+  /** Running and well, without a place. The best canary comes first. */
+  free: Unit[]
+  /** Those that could be free if they had reported. */
+  opening: Unit[]
+  /** Running without a place, and unable to get one. They get only the last write. */
+  untried: Array<{ member: Member, cause: UntriedCause }>
+  /** The running workloads for which a spare tries the values. They are not in `untried`. */
+  represented: Member[]
+  /** The workload or the spare is missing, and no other one runs instead. */
+  lacksController: boolean
+  /** No process runs, but a well one is probably about to reconnect. */
+  isReconnecting: boolean
+  /** No process can get the trial now, but some have only just become unready. */
+  mayRecover: boolean
+  /** A quarter of the processes without the trial have crashed or been unready since its start. */
+  isDisturbed: boolean
+  /** No process runs, and the trial cannot be the cause of the goodbyes. */
+  isScaledToZero: boolean
+  /** Has `lifeMs` and `saysGoodbye` only if the processes usually end by themselves. */
+  habit: Omit<Habit, 'program'>
+}
+
+export interface Reached {
+  now: number
+  members: Member[]
+  /** The members for which the differences are too large. */
+  oversized: ReadonlySet<Member>
+}
+
+/**
+ * @param trial undefined before the first wave
+ * @param startedAt the start of the trial on the clock of the members
+ */
+export function crewsOf (reached: Reached, trial: Trial | undefined, startedAt: number): Crew[] {
+  const parties = partiesOf(reached.members, startedAt)
+  const crews = parties.map((members) => crewOf(members, reached, startedAt))
+  if (trial === undefined) return crews
+
+  for (const [program, ownCrews] of groupBy(crews, (crew) => crew.program)) {
+    if (Object.hasOwn(trial.places, program)) assignPlaces(ownCrews, trial.places[program]!)
+  }
+  for (const crew of crews) removePicked(crew)
+  return crews
+}
+
+export function isRunning (unit: Unit | undefined): boolean {
+  return unit !== undefined && unit.head.end === undefined
+}
+
+export function countSpares (units: Array<Unit | undefined>): number {
+  return units.filter((unit) => unit?.head.isSpare).length
+}
+
+/** Returns a sentence that says why the state of a crew with `lacksController` is unknown. */
+export function controllerGapOf ({ sample: { name, tenant } }: Crew): string {
+  return `The controller of ${name} in ${tenant} does not report.`
+}
+
+/** Gives each stored place of one program to the crew that has its process. */
+function assignPlaces (crews: Crew[], storedPlaces: string[]): void {
+  for (const stored of storedPlaces) {
+    const picks = stored.split(' ')
+    const currentPick = picks.at(-1)!
+    // The place of an unknown process still needs a crew, which can then move or give it up.
+    const crew = crews.find(({ units }) => units.has(currentPick)) ?? crews[0]!
+    crew.places.push({ picks, unit: crew.units.get(currentPick) })
+  }
+}
+
+/** A process with a place is not in any other list of its crew. */
+function removePicked (crew: Crew): void {
+  const picked = new Set<string | undefined>(crew.places.map(({ picks }) => picks.at(-1)))
+  crew.free = crew.free.filter(({ pick }) => !picked.has(pick))
+  crew.opening = crew.opening.filter(({ pick }) => !picked.has(pick))
+  crew.untried = crew.untried.filter(({ member }) => !picked.has(member.pick))
+}
+
+/** Returns a crew without places. */
+function crewOf (members: Member[], { now, oversized }: Reached, startedAt: number): Crew {
+  const control = members.filter(isInControlGroup)
+  const running = control.filter(({ end }) => end === undefined)
+  const examined = examineAt(control, now, now)
+
+  const workloads = members.filter(({ isWorkload }) => isWorkload)
+  const spares = members.filter(({ isSpare }) => isSpare)
+  const hasSpare = spares.some(({ end }) => end === undefined || end.how === 'missing')
+  const isRepresented = ({ isWorkload }: Member): boolean => hasSpare && isWorkload === true
+  const untried = untriedOf(running.filter((each) => !isRepresented(each)), examined, oversized)
+  // One untried member excludes its whole unit, because forks get a trial together.
+  const excluded = new Set(untried.map(({ member }) => member.pick))
+  const units = unitsOf(members)
+  const fit = [...units.values()].filter((unit) => isRunning(unit) && !excluded.has(unit.pick))
+
+  const habit = habitOf(members, examined, startedAt, now)
+  const others = control.filter(({ sentTrial }) => sentTrial === undefined)
+  const isNewlyUnready = ({ probe }: Member): boolean => (
+    probe?.state === 'unready' && probe.unreadyAt > now - stuckMs)
+  return {
+    program: members[0]!.program,
+    sample: members[0]!,
+    units,
+    places: [],
+    free: fit.filter(({ head }) => !head.isOpening).sort(byPreference),
+    opening: fit.filter(({ head }) => head.isOpening),
+    untried,
+    represented: running.filter(isRepresented),
+    lacksController: areMissing(workloads) || areMissing(spares),
+    isReconnecting: running.length === 0 && expectsReturn(examined, now),
+    mayRecover: fit.length === 0 && running.some(isNewlyUnready),
+    isDisturbed: hasFailures(others, startedAt, habit),
+    isScaledToZero: running.length === 0 && haveLeftTogether(members, startedAt),
+    habit,
+  }
+}
+
+function areMissing (members: Member[]): boolean {
+  const isAnyRunning = members.some(({ end }) => end === undefined)
+  return !isAnyRunning && members.some(({ end }) => end!.how === 'missing')
+}
+
+/** The control group shows the usual life of a program. An end with a trial says nothing of it. */
+function isInControlGroup ({ end, sentTrial, isOpening }: Member): boolean {
+  const hasEndedWithTrial = end !== undefined && sentTrial !== undefined
+  return !isOpening && !hasEndedWithTrial
+}
+
+function untriedOf (
+  running: Member[], examined: Program | null, oversized: ReadonlySet<Member>
+): Crew['untried'] {
+  const inUnwellPlace = new Set<Process>()
+  for (const { process, wasUnwell } of examined?.standings ?? []) {
+    if (wasUnwell) inUnwellPlace.add(process)
+  }
+
+  function causeOf (member: Member): UntriedCause | undefined {
+    if (member.isJob) return 'job'
+    if (member.isWorkload && member.wasUnwell) return 'unwell'
+    // Only a library that supports trials sends a pick.
+    if (member.pick === undefined) return 'library'
+    if (oversized.has(member)) return 'too-large'
+    if (member.wasUnwell || inUnwellPlace.has(member)) return 'unwell'
+    return undefined
+  }
+
+  const untried: Crew['untried'] = []
+  for (const member of running) {
+    const cause = causeOf(member)
+    if (cause !== undefined) untried.push({ member, cause })
+  }
+  return untried
+}
+
+/**
+ * Returns how the processes ended before the trial, or else how the control group ends now.
+ *
+ * Each source can lack the evidence. The control group loses the processes of the picked places at
+ * the start of the trial, and the rosters forget the earlier ends.
+ */
+function habitOf (
+  members: Member[], examinedNow: Program | null, startedAt: number, now: number
+): Crew['habit'] {
+  const earlier = members.filter((member) => wasInControlGroupAt(member, startedAt))
+  // A program that was between two runs has a habit only as of its last start.
+  const lastStart = earlier.reduce((last, member) => Math.max(last, member.startedAt), -Infinity)
+  const habitAtStart = examineAt(earlier, startedAt, now)?.habit ??
+    examineAt(earlier, lastStart, now)?.habit
+  const habit = habitAtStart?.lifeMs === undefined ? examinedNow?.habit : habitAtStart
+  if (habit?.lifeMs === undefined) return { unwell: 0 }
+  return { unwell: 0, lifeMs: habit.lifeMs, saysGoodbye: habit.saysGoodbye ?? false }
+}
+
+function wasInControlGroupAt (member: Member, time: number): boolean {
+  const { startedAt, end, sentTrial, isOpening } = member
+  const hadEndedWithTrial = end !== undefined && end.at <= time && sentTrial !== undefined
+  return !isOpening && startedAt <= time && !hadEndedWithTrial
+}
+
+/** Returns true if a well process is reconnecting, and could then get the trial. */
+function expectsReturn (examined: Program | null, now: number): boolean {
+  if (examined === null) return false
+  return examined.standings.some(({ process, wasUnwell }) => {
+    const { end, pick } = process as Member
+    if (wasUnwell || pick === undefined || end === undefined) return false
+    return end.how === 'missing' || now < end.awaitedUntil
+  })
+}
+
+/** Returns true if there is a crash or an unready process for every four that have stayed well. */
+function hasFailures (members: Member[], since: number, { lifeMs }: Crew['habit']): boolean {
+  function hasFailed (member: Member): boolean {
+    const { end, probe } = member
+    // The probes of two processes notice an outage at different times.
+    if (end === undefined) return probe !== undefined && probe.unreadyAt > since - absentMs
+    const isUnusualLoss = end.how === 'lost' && (lifeMs === undefined || isCrash(member))
+    return end.at > since && (end.how === 'failed' || isUnusualLoss)
+  }
+
+  const failures = members.filter(hasFailed).length
+  const well = members.filter((member) => member.end === undefined && !hasFailed(member)).length
+  return failures > 0 && 4 * failures >= well
+}
+
+/** Returns true if processes have left without the trial, or together after unequal times in it. */
+function haveLeftTogether (members: Member[], since: number): boolean {
+  const left = members.filter(({ end }) => end?.how === 'left' && end.at > since)
+  if (left.some(({ trialAt }) => trialAt === undefined)) return true
+  const lastAt = left.reduce((last, { end }) => Math.max(last, end!.at), since)
+  const last = left.filter(({ end }) => end!.at > lastAt - absentMs)
+  const triedMs = last.map(({ end, trialAt }) => end!.at - trialAt!).sort((a, b) => a - b)
+  return triedMs.length > 1 && triedMs.at(-1)! - triedMs[0]! > absentMs
+}
+
+/** Examines a program as for a write at `writtenAt`. Returns null if no process had ended then. */
+function examineAt (processes: Member[], writtenAt: number, now: number): Program | null {
+  const hadEnded = ({ end }: Member): boolean => (
+    end !== undefined && Math.min(end.at, now) <= writtenAt)
+  if (!processes.some(hadEnded)) return null
+  const facts = { now, writtenAt, isRepeat: false, processes, gaps: [] }
+  return examine(processes, facts, { bakeMs: 0, watchedMs: 0 })
+}
+
+function unitsOf (members: Member[]): Map<string, Unit> {
+  const units = new Map<string, Unit>()
+  for (const member of members) {
+    const { pick } = member
+    if (pick === undefined) continue
+    const unit = units.get(pick)
+    if (unit === undefined) {
+      units.set(pick, { pick, members: [member], head: member })
+      continue
+    }
+    unit.members.push(member)
+    if (headRankOf(member) < headRankOf(unit.head)) unit.head = member
+  }
+  return units
+}
+
+/** The member with the lowest rank is the head. The offset puts the running ones first. */
+function headRankOf ({ startedAt, end }: Member): number {
+  if (end === undefined) return startedAt - Number.MAX_SAFE_INTEGER
+  return -end.at
+}
+
+/** Sorts the best canary first. */
+function byPreference (a: Unit, b: Unit): number {
+  if (a.head.isSpare !== b.head.isSpare) return a.head.isSpare === true ? -1 : 1
+  const rankDifference = canaryRankOf(a.head) - canaryRankOf(b.head)
+  if (rankDifference !== 0) return rankDifference
+  // A scale-down removes new processes first, so an old one is more likely to stay.
+  if (a.head.startedAt !== b.head.startedAt) return a.head.startedAt - b.head.startedAt
+  return a.pick < b.pick ? -1 : 1
+}
+
+function canaryRankOf ({ sentTrial, probe }: Member): number {
+  // A process that has never been ready can have a problem of its own.
+  if (sentTrial === undefined) return probe?.state === 'starting' ? 2 : 1
+  // Rollouts share their canaries, so that the other processes stay well.
+  if (partsOf(sentTrial).length < trialLimits.rollouts) return 0
+  // A process with the most trials gets a further one only when another ends.
+  return 3
+}

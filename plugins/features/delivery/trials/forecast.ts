@@ -1,0 +1,246 @@
+/* Describes the programs that a rollout reaches, for people. */
+import type { FastifyRequest } from 'fastify'
+import { groupBy } from '../../../../lib/group-by.ts'
+import type { Readiness } from '../../../../model/consumer.ts'
+import { isWithin } from '../../../../model/names.ts'
+import type { ProposalContent } from '../../../../model/proposal-record.ts'
+import { watchSecondsOf, type Rollout, type Stage } from '../../../../model/rollout-record.ts'
+import {
+  partsOf, programsListedMax, type InstanceState, type UntriedCause,
+} from '../../../../model/trial.ts'
+import type { Member } from '../consumers/members.ts'
+import { controllerGapOf, countSpares, type Crew } from './crews.ts'
+import { cheapCrewsOf, crewsOfStage } from './stage-scope.ts'
+import type { TrialView } from './trial-view.ts'
+import {
+  holdSecondsOf, nextWave, type Goal, type Size, type Wave,
+} from '../../../../model/rollout/waves.ts'
+
+interface ProgramNames {
+  tenant: string
+  name: string
+}
+
+interface TriedProgram extends ProgramNames {
+  instances: number
+  /** For each stage, the number of instances that have the values at its end. */
+  stages: number[]
+  /** False for a single instance outside of the rings: no other one keeps the committed values. */
+  hasCanary: boolean
+  /** False if one of the instances has no readiness probe. */
+  hasProbe: boolean
+  /** An extra instance tries the values. */
+  hasSpare: boolean
+}
+
+/** The instances of one program that get only the last write, for one cause. */
+interface UntriedProgram extends ProgramNames {
+  instances: number
+  cause: UntriedCause
+  /** A controller reports for them, and has no spare. */
+  workload?: true
+}
+
+export interface Forecast {
+  programs: TriedProgram[]
+  untried: UntriedProgram[]
+  /** The duration of a rollout without problems, including the watch after the last write. */
+  seconds: number
+}
+
+export interface Instance extends ProgramNames {
+  instance: string
+  state: InstanceState
+  readiness?: Readiness | undefined
+  job?: boolean | undefined
+  workload?: boolean | undefined
+  spare?: boolean | undefined
+}
+
+/** The part of a forecast that a caller may see. The counts include what the lists leave off. */
+export interface ShownForecast extends Forecast {
+  programCount: number
+  untriedCount: number
+  gaps: string[]
+}
+
+/** One crew while the forecast plays the rollout. */
+interface Row extends Size {
+  crew: Crew
+  spares: number
+  /** The first stage with a ring that contains the crew. Undefined if only trials reach it. */
+  ringStage: Stage | undefined
+  /** The value of `picked` at the end of each stage so far. */
+  pickedByStage: number[]
+}
+
+/** A stage and the watch end with a report of each process. */
+const reportSeconds = 5
+
+/** Returns the forecast for a rollout that has not started. Undefined before cluster version 4. */
+export async function forecastFor (
+  request: FastifyRequest, content: ProposalContent, { stages }: Rollout
+): Promise<ShownForecast | undefined> {
+  const { access, database, trials } = request.server
+  if (database.clusterVersion < 4) return undefined
+  const view = await trials.preview(request.owner, content)
+  const forecast = forecastOf(view, stages, cheapCrewsOf(database, view))
+  // A tenant may have been renamed during the wait for the other nodes.
+  const isVisible = ({ tenant }: ProgramNames): boolean => access.of(request).can('read', tenant)
+  const programs = forecast.programs.filter(isVisible)
+  const untried = forecast.untried.filter(isVisible)
+  const away = view.crews.filter((crew) => crew.lacksController && isVisible(crew.sample))
+  return {
+    programs: programs.slice(0, programsListedMax),
+    programCount: programs.length,
+    untried: untried.slice(0, programsListedMax),
+    untriedCount: untried.length,
+    seconds: forecast.seconds,
+    gaps: [...view.gaps, ...away.slice(0, 1).map(controllerGapOf)],
+  }
+}
+
+/** Plays the waves with the present processes. */
+function forecastOf (
+  view: TrialView, stages: readonly Stage[], cheap: ReadonlySet<Crew>
+): Forecast {
+  const rows = view.crews.map((crew) => rowOf(crew, stages, cheap.has(crew)))
+  // The watch after the last write.
+  let seconds = watchSecondsOf(stages) + reportSeconds
+  let hasPassed = false
+
+  /** @param stageSeconds the time of the stage that follows the waves */
+  function playWaves (goal: Goal, reached: Row[], stageSeconds = 0): void {
+    const open = reached.filter((row) => !isDoneByRing(row))
+    let overlapSeconds = 0
+    const next = (): Wave | null => nextWave(open, goal, goal === 'rest' && hasPassed)
+    for (let wave = next(); wave !== null; wave = next()) {
+      for (const [at, row] of open.entries()) row.picked += wave.counts[at]!
+      const holdSeconds = holdSecondsOf(stages, wave)
+      seconds += holdSeconds
+      overlapSeconds = wave.isLong ? Math.min(holdSeconds, stageSeconds) : holdSeconds
+    }
+    // The stage follows its last wave at once. Only a long wave can outlast it.
+    if (goal !== 'rest') seconds -= overlapSeconds
+  }
+
+  /** Returns true if the stage has a consumer. Otherwise, it takes no time. */
+  function playStage (stage: Stage): boolean {
+    const inRing = rows.filter(({ ringStage, size }) => ringStage === stage && size > 0)
+    for (const row of inRing) row.picked = row.size
+    if (stage.percent === undefined) return inRing.length > 0
+
+    const included = crewsOfStage(view, stage, stages, cheap)
+    const reached = rows.filter(({ crew }) => included.has(crew))
+    playWaves(stage.percent, reached, stage.seconds + reportSeconds)
+    return reached.some(({ picked }) => picked > 0)
+  }
+
+  for (const stage of stages) {
+    const hasConsumer = playStage(stage)
+    if (hasConsumer) seconds += stage.seconds + reportSeconds
+    hasPassed ||= hasConsumer
+    for (const row of rows) row.pickedByStage.push(row.picked)
+  }
+  playWaves('rest', rows)
+
+  return {
+    programs: triedProgramsOf(rows, stages).sort(byName),
+    untried: untriedProgramsOf(rows).sort(byName),
+    seconds: Math.ceil(seconds),
+  }
+}
+
+/** Returns the state of each reached instance. */
+export function instancesOf ({ crews, part = '' }: TrialView): Instance[] {
+  const instances: Instance[] = []
+  function add (member: Member, state: InstanceState): void {
+    const { tenant, name, instance, probe, end } = member
+    const { isJob: job, isWorkload: workload, isSpare: spare } = member
+    const readiness = end === undefined ? probe : undefined
+    instances.push({ tenant, name, instance, state, readiness, job, workload, spare })
+  }
+
+  for (const { places, free, represented, untried } of crews) {
+    for (const { unit } of places) {
+      if (unit !== undefined) add(unit.head, stateOfPicked(unit.head, part))
+    }
+    for (const { head } of free) add(head, 'waiting')
+    for (const member of represented) add(member, 'waiting')
+    for (const { member } of untried) add(member, 'untried')
+  }
+  return instances
+}
+
+export function byName (a: ProgramNames, b: ProgramNames): number {
+  if (a.tenant !== b.tenant) return a.tenant < b.tenant ? -1 : 1
+  return a.name < b.name ? -1 : 1
+}
+
+function rowOf (crew: Crew, stages: readonly Stage[], isCheap: boolean): Row {
+  const containsCrew = ({ name }: { name: string }): boolean => isWithin(crew.sample.tenant, name)
+  const ringStage = stages.find(({ rings }) => rings.some(containsCrew))
+  let size = crew.free.length
+  // The overrides of a ring also reach the processes that cannot get a trial.
+  if (ringStage !== undefined) size += crew.untried.length
+  // The overrides reach a workload itself, so its spare protects nothing.
+  const spares = ringStage === undefined ? countSpares(crew.free) : 0
+  return { crew, ringStage, size, spares, picked: 0, isCheap, pickedByStage: [] }
+}
+
+function isDoneByRing ({ ringStage, picked, size }: Row): boolean {
+  return ringStage !== undefined && picked >= size
+}
+
+/** Adds up the crews of each program. */
+function triedProgramsOf (rows: Row[], stages: readonly Stage[]): TriedProgram[] {
+  const tried = rows.filter(({ size }) => size > 0)
+  const byProgram = groupBy(tried, ({ crew }) => crew.program)
+  return [...byProgram.values()].map((ownRows) => {
+    const { tenant, name } = ownRows[0]!.crew.sample
+    const hasSpare = ownRows.some(({ spares }) => spares > 0)
+    return {
+      tenant,
+      name,
+      instances: sumOf(ownRows, ({ size }) => size),
+      stages: stages.map((_, at) => sumOf(ownRows, ({ pickedByStage }) => pickedByStage[at]!)),
+      hasCanary: hasSpare || ownRows.some(keepsOthers),
+      hasProbe: ownRows.every(hasProbes),
+      hasSpare,
+    }
+  })
+}
+
+/** Returns true if other processes keep the committed values while the first one tries new ones. */
+function keepsOthers ({ size, ringStage }: Row): boolean {
+  return size > 1 || ringStage !== undefined
+}
+
+function hasProbes ({ crew, ringStage }: Row): boolean {
+  const members = crew.free.map(({ head }) => head)
+  if (ringStage !== undefined) members.push(...crew.untried.map(({ member }) => member))
+  return members.every(({ probe, isJob }) => probe !== undefined || isJob === true)
+}
+
+function untriedProgramsOf (rows: Row[]): UntriedProgram[] {
+  const outsideRings = rows.filter(({ ringStage }) => ringStage === undefined)
+  const untried = outsideRings.flatMap(({ crew }) => crew.untried)
+  const groups = groupBy(untried, ({ member, cause }) => `${cause} ${member.program}`)
+  return [...groups.values()].map((group) => {
+    const { member: { tenant, name }, cause } = group[0]!
+    const hasWorkload = group.some(({ member }) => member.isWorkload)
+    return { tenant, name, instances: group.length, cause, ...hasWorkload && { workload: true } }
+  })
+}
+
+function sumOf (rows: Row[], countOf: (row: Row) => number): number {
+  return rows.reduce((sum, row) => sum + countOf(row), 0)
+}
+
+/** @param part the id of the rollout in the trials of its processes */
+function stateOfPicked ({ refused, end, trial }: Member, part: string): InstanceState {
+  if (refused.includes(part)) return 'rejected'
+  if (end !== undefined) return 'ended'
+  const hasConfirmed = partsOf(trial).includes(part)
+  return hasConfirmed ? 'trying' : 'picked'
+}

@@ -1,0 +1,150 @@
+/* Fills the places whose processes have ended. */
+import { trialLimits } from '../../../../model/trial.ts'
+import { placesOf, surgeMs } from '../../../../model/verdict/places.ts'
+import { absentMs, isCrash } from '../../../../model/verdict/program.ts'
+import type { Process } from '../../../../model/verdict/types.ts'
+import type { Member } from '../consumers/members.ts'
+import { isRunning, type Crew, type TrialPlace, type Unit } from './crews.ts'
+
+/** A proxy can pass on the end of a connection this much later than the start of the next one. */
+const noticeMs = 2000
+
+/** The moves of one program in one stage. A goodbye is weaker evidence of harm than a loss. */
+const movesMax = { afterLoss: 1, afterGoodbye: 2 }
+
+/** Returns true if the process of a place is gone, and no new one is about to take it. */
+export function isAbandoned ({ unit }: Pick<TrialPlace, 'unit'>, now: number): boolean {
+  if (unit === undefined) return true
+  const { end } = unit.head
+  // A missing process was on a node that is down, and may still run.
+  if (end === undefined || end.how === 'missing') return false
+  return now >= Math.max(end.awaitedUntil, end.quietSince + absentMs)
+}
+
+/**
+ * Gives each vacant place to a process that was started to replace its last one. Returns true after
+ * a change.
+ *
+ * @param startedAt the start of the trial
+ */
+export function fillWithSuccessors (crew: Crew, startedAt: number): boolean {
+  const vacant = crew.places.filter(isVacant)
+  if (vacant.length === 0) return false
+  const newcomers = newcomersOf(crew, startedAt)
+  if (newcomers.size === 0) return false
+  const successors = successorsIn(crew, startedAt)
+
+  function isSuccessor (ended: Member, { head }: Unit): boolean {
+    return successors.get(ended) === head && head.startedAt >= ended.end!.at - surgeMs
+  }
+
+  /** In a large program, the order of starts says little, so another new process is as good. */
+  function canStandIn (ended: Member, unit: Unit): boolean {
+    // An older process or the last healthy one must stay as it is.
+    const isNew = unit.head.startedAt >= ended.end!.at - noticeMs
+    return isNew && crew.free.some((other) => other !== unit)
+  }
+
+  let isChanged = false
+  // All successors get their places first, so that none of them stands in for another.
+  for (const fits of [isSuccessor, canStandIn]) {
+    for (const place of vacant) {
+      if (isRunning(place.unit)) continue
+      const ended = place.unit!.head
+      const newcomer = [...newcomers].find((unit) => fits(ended, unit))
+      if (newcomer === undefined) continue
+      newcomers.delete(newcomer)
+      occupy(crew, place, newcomer)
+      isChanged = true
+    }
+  }
+  return isChanged
+}
+
+/**
+ * Moves the trial to another process if one loss would otherwise decide the verdict. Returns true
+ * if it has.
+ *
+ * @param moves the earlier moves of the program in this stage
+ */
+export function moveTrial (crew: Crew, moves: number, now: number): boolean {
+  const place = placeToMove(crew, moves, now)
+  if (place === undefined || showsHarm(crew, now)) return false
+  // The last healthy process must keep the committed values.
+  if (crew.free.length < 2) return false
+  occupy(crew, place, crew.free[0]!)
+  return true
+}
+
+/** Returns true if the lost places of a crew are evidence against the values. */
+export function showsHarm (crew: Crew, now: number): boolean {
+  const lost = crew.places.filter((place) => isLost(place, now))
+  return lost.length > 1 || lost.some(hasCrashed)
+}
+
+/** Returns true if the process of a place has said goodbye, but its program has not exited. */
+export function hasLeft ({ unit }: TrialPlace): boolean {
+  return unit?.head.end?.how === 'left' && unit.head.end.by !== 'program'
+}
+
+/** Returns true if the process of a place is known to have ended. */
+function isVacant ({ unit }: TrialPlace): boolean {
+  const end = unit?.head.end
+  return end !== undefined && end.how !== 'missing'
+}
+
+function isLost (place: TrialPlace, now: number): boolean {
+  return isAbandoned(place, now) && !hasLeft(place)
+}
+
+/** One loss can be an accident, unless it is a reported crash, or the early one of a successor. */
+function hasCrashed ({ picks, unit }: TrialPlace): boolean {
+  if (unit === undefined) return false
+  return unit.head.end!.reason !== undefined || (picks.length > 1 && isCrash(unit.head))
+}
+
+function placeToMove ({ places }: Crew, moves: number, now: number): TrialPlace | undefined {
+  const lost = places.find((place) => isLost(place, now))
+  if (lost !== undefined) return moves < movesMax.afterLoss ? lost : undefined
+  // A goodbye needs a move only if the program has no canary left.
+  const haveAllLeft = places.every((place) => isAbandoned(place, now))
+  return haveAllLeft && moves < movesMax.afterGoodbye ? places[0] : undefined
+}
+
+/** Returns the units without a place that can have been started to replace a picked one. */
+function newcomersOf (crew: Crew, startedAt: number): Set<Unit> {
+  // A process that was running when the program got its first canary replaces none.
+  const triedAt = Math.max(startedAt, firstTrialAt(crew) ?? 0)
+  const candidates = [...crew.opening, ...crew.free]
+  return new Set(candidates.filter(({ head }) => head.startedAt > triedAt))
+}
+
+/** Returns the time at which the first picked process got a trial, if any has. */
+function firstTrialAt ({ places, units }: Crew): number | undefined {
+  let first: number | undefined
+  for (const pick of places.flatMap(({ picks }) => picks)) {
+    const trialAt = units.get(pick)?.head.trialAt
+    if (trialAt !== undefined) first = Math.min(first ?? trialAt, trialAt)
+  }
+  return first
+}
+
+/**
+ * Maps each process to the last one in its place, as the verdict sees it. A successor can have
+ * started before the end of the process that it replaces.
+ */
+function successorsIn ({ units }: Crew, startedAt: number): Map<Process, Process> {
+  const heads = [...units.values()].map(({ head }) => head)
+  const successors = new Map<Process, Process>()
+  for (const place of placesOf(heads, startedAt).places) {
+    for (const process of place) successors.set(process, place.at(-1)!)
+  }
+  return successors
+}
+
+function occupy (crew: Crew, place: TrialPlace, unit: Unit): void {
+  place.picks = [...place.picks, unit.pick].slice(-trialLimits.picksPerPlace)
+  place.unit = unit
+  const list = unit.head.isOpening ? crew.opening : crew.free
+  list.splice(list.indexOf(unit), 1)
+}

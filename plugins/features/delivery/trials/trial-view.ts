@@ -1,0 +1,329 @@
+import { groupBy } from '../../../../lib/group-by.ts'
+import { isStageOf, type Retry, type Stage } from '../../../../model/rollout-record.ts'
+import type { Setback } from '../../../../model/rollout/facts.ts'
+import { partsOf, trialPartOf, type Trial } from '../../../../model/trial.ts'
+import { judge } from '../../../../model/verdict/judge.ts'
+import type { Findings, Habit, Process, Verdict } from '../../../../model/verdict/types.ts'
+import type { Timing } from '../../../../model/verdict/watch.ts'
+import type { Member, Members } from '../consumers/members.ts'
+import { crewsOf, isRunning, type Crew, type Reached, type TrialPlace, type Unit } from './crews.ts'
+import { fillWithSuccessors, hasLeft, isAbandoned, moveTrial, showsHarm } from './succession.ts'
+
+export interface TrialFacts extends Members, Reached {
+  /** The time of the cluster at `now`. */
+  time: number
+  /** Returns the ids from the top level down to a tenant. Only stages with a group need it. */
+  pathOf?: (tenant: number) => readonly number[]
+}
+
+/** By program and owner. */
+export type Habits = Map<string, Crew['habit']>
+
+/** A younger process can be about to replace another one, so a retry does not count it. */
+const overlapMs = 10_000
+
+/**
+ * The processes that one rollout reaches, at one moment. Has no clock and no network, so
+ * simulations can run it.
+ */
+export class TrialView {
+  readonly crews: Crew[]
+  /** Sentences that say why processes can be absent from `crews`. */
+  readonly gaps: string[]
+  /** The id of this rollout in the trials of its processes. Undefined before the first wave. */
+  readonly part: string | undefined
+  readonly #facts: TrialFacts
+  /** The start of the trial on the clock of the members. Before the first wave, the present. */
+  readonly #startedAt: number
+  /** Undefined before the first wave. Includes the changes of the places. */
+  #trial: Trial | undefined
+
+  constructor (rollout: number, trial: Trial | undefined, facts: TrialFacts) {
+    // The trial has a time of the cluster, and the members have another clock.
+    const ageMs = trial === undefined ? 0 : Math.max(0, facts.time - trial.startedAt)
+    this.#facts = facts
+    this.#trial = trial
+    this.#startedAt = facts.now - ageMs
+    this.gaps = facts.gaps
+    this.part = trial && trialPartOf(rollout, trial)
+    this.crews = crewsOf(facts, trial, this.#startedAt)
+  }
+
+  /**
+   * Returns the trial after new processes have taken the empty places, or null if none has. Call
+   * this first, because it changes `crews`.
+   */
+  fillPlaces (): Trial | null {
+    if (this.#trial === undefined) return null
+    let isChanged = false
+    for (const crew of this.crews) {
+      if (fillWithSuccessors(crew, this.#startedAt)) isChanged = true
+    }
+    if (!isChanged) return null
+    this.#trial = this.trialWith(this.crews)
+    return this.#trial
+  }
+
+  /** Like `fillPlaces`, and after it, but with processes that the trial would restart. */
+  movePlaces (): Trial | null {
+    // A process that seems gone may be on a node about which nothing is known.
+    if (this.#trial === undefined || this.gaps.length > 0) return null
+    const moved = [...this.#trial.moved]
+    for (const crew of this.crews) {
+      const moves = moved.filter((program) => program === crew.program).length
+      if (moveTrial(crew, moves, this.#facts.now)) moved.push(crew.program)
+    }
+    if (moved.length === this.#trial.moved.length) return null
+    this.#trial = { ...this.trialWith(this.crews), moved }
+    return this.#trial
+  }
+
+  /**
+   * Restores the habits that an earlier view has found, because the rosters forget old processes.
+   * Returns the habits for the next view.
+   */
+  keepHabits (earlier: Habits): Habits {
+    const habits: Habits = new Map()
+    for (const crew of this.crews.filter(hasPlaces)) {
+      const key = JSON.stringify([crew.program, crew.sample.owner])
+      if (crew.habit.lifeMs === undefined) crew.habit = earlier.get(key) ?? crew.habit
+      habits.set(key, crew.habit)
+    }
+    return habits
+  }
+
+  /** Returns true if one of the stages of a rollout is for the readers of a tenant. */
+  isOf (stage: Stage, stages: readonly Stage[], tenant: number): boolean {
+    return stage.group === undefined || isStageOf(stage, stages, this.#facts.pathOf!(tenant))
+  }
+
+  /** Judges the processes that have, or have had, the trial. */
+  judge (rules: Timing, tried = this.crews.filter(hasPlaces)): Verdict {
+    const processes: Process[] = []
+    const habits: Habit[] = []
+    for (const [at, crew] of tried.entries()) {
+      // Each crew counts for itself, so the verdict must see it as a program of its own.
+      const program = String(at)
+      habits.push({ ...crew.habit, program })
+      for (const place of crew.places) processes.push(...this.#processesOf(crew, place, program))
+    }
+    const { now, gaps, isReturning = false } = this.#facts
+    const facts = { now, writtenAt: this.#startedAt, isRepeat: false, processes, gaps, isReturning }
+    return judge(facts, { ...rules, habits })
+  }
+
+  /**
+   * Returns null unless a failure can have another cause than the values, or a program has lost
+   * its canaries.
+   */
+  setbackOf (verdict: Verdict): Setback | null {
+    const { now } = this.#facts
+    const isBad = verdict.result === 'bad'
+    const tried = this.crews.filter(hasPlaces)
+    const isSuspect = (crew: Crew): boolean => (
+      this.judge({ bakeMs: 0, watchedMs: 0 }, [crew]).result === 'bad')
+    const suspects = isBad ? tried.filter(isSuspect) : []
+
+    if (isBad && suspects.every((crew) => this.#sharesBlame(crew))) {
+      const explanation = 'another rollout can be the cause'
+      return { verdict, explanation, isAlone: true, awaits: awaitsOf(suspects, now) }
+    }
+
+    // A process has reported the problem itself, so the ends of others are no excuse.
+    if (verdict.cause === 'rejected' || verdict.cause === 'failed') return null
+
+    if (isBad && suspects.every(({ isDisturbed }) => isDisturbed)) {
+      const explanation = 'instances without the values have failed too'
+      return { verdict, explanation, awaits: awaitsOf(suspects, now) }
+    }
+
+    // A crash loop is no accident, and neither is an instance that stays unready.
+    if (verdict.cause === 'restarts' || verdict.cause === 'unready') return null
+
+    const emptied = this.#emptiedCrews()
+    const canRetry = (crew: Crew): boolean => emptied.includes(crew) && this.#canBeAccident(crew)
+    if (emptied.length === 0 || !suspects.every(canRetry)) return null
+
+    // A stage continues without the programs that have ended normally, while it has another one.
+    const awaited = emptied.filter((crew) => suspects.includes(crew) || !hasEndedNormally(crew))
+    if (awaited.length === 0 && emptied.length < tried.length) return null
+    return {
+      verdict: { ...verdict, suspects: endedCanaryOf(awaited[0] ?? emptied[0]!) },
+      explanation: 'no other instance can take its place',
+      awaits: awaitsOf(awaited, now),
+    }
+  }
+
+  /** Returns a program that has fewer well processes than a retry needs, or undefined. */
+  lacking (awaits: Retry['awaits'] = {}): string | undefined {
+    const crewsByProgram = groupBy(this.crews, ({ program }) => program)
+    const settledBefore = this.#facts.now - overlapMs
+    for (const [program, needed] of Object.entries(awaits)) {
+      const crews = crewsByProgram.get(program) ?? []
+      const free = crews.flatMap((crew) => crew.free)
+      const settled = free.filter(({ head }) => head.startedAt < settledBefore)
+      if (settled.length < needed) return program
+    }
+    return undefined
+  }
+
+  /** Undefined before the first wave. Includes the changes of `fillPlaces` and `movePlaces`. */
+  get trial (): Trial | undefined {
+    return this.#trial
+  }
+
+  /** The present on the clock of the members. */
+  get now (): number {
+    return this.#facts.now
+  }
+
+  /** True if processes may run that no crew counts, such as those of a node that is down. */
+  get isIncomplete (): boolean {
+    return this.gaps.length > 0 || this.#facts.members.some(({ end }) => end?.how === 'missing')
+  }
+
+  /** The running processes that have the trial. */
+  get picked (): Member[] {
+    const places = this.crews.flatMap((crew) => crew.places)
+    const members = places.flatMap(({ unit }) => unit?.members ?? [])
+    return members.filter(({ end }) => end === undefined)
+  }
+
+  /** Returns the next step of the trial. A program without a crew keeps its stored places. */
+  trialWith (crews: Crew[]): Trial {
+    const trial = this.#trial ?? emptyTrial()
+    const places = { ...trial.places }
+    for (const [program, ownCrews] of groupBy(crews, (crew) => crew.program)) {
+      const ownPlaces = ownCrews.flatMap((crew) => crew.places)
+      if (ownPlaces.length === 0) delete places[program]
+      else places[program] = ownPlaces.map(({ picks }) => picks.join(' '))
+    }
+    return { ...trial, steps: trial.steps + 1, places }
+  }
+
+  /** Returns the processes of a place as the verdict must see them. */
+  #processesOf (crew: Crew, { picks }: TrialPlace, program: string): Process[] {
+    const { units, isScaledToZero } = crew
+    const processes: Process[] = []
+    for (const [at, pick] of picks.entries()) {
+      const unit = units.get(pick)
+      if (unit === undefined) continue
+      // It was replaced while it reconnected, and has the committed values again.
+      const isReplaced = at < picks.length - 1
+      if (isReplaced && isRunning(unit)) continue
+
+      const pickedAt = this.#pickedAt(unit)
+      for (const member of unit.members) {
+        const hasEndedBefore = member.end !== undefined && member.end.at < pickedAt
+        if (hasEndedBefore) continue
+        processes.push({
+          ...member,
+          program,
+          owner: '',
+          end: isScaledToZero && member.end ? { ...member.end, by: 'request' } : member.end,
+          startedAt: this.#startInPlace(member, pickedAt, at === 0),
+          wasUnwell: false,
+          values: this.#valuesOf(member),
+        })
+      }
+    }
+    return processes
+  }
+
+  /** Returns when a unit got a trial. If it got none, returns its end or the present. */
+  #pickedAt ({ head, members }: Unit): number {
+    let pickedAt = head.end?.at ?? this.#facts.now
+    for (const { trialAt } of members) {
+      if (trialAt !== undefined) pickedAt = Math.min(pickedAt, trialAt)
+    }
+    return pickedAt
+  }
+
+  /** Returns the start of a process for the verdict, which takes the trial for a write. */
+  #startInPlace ({ startedAt }: Member, pickedAt: number, isFirstPick: boolean): number {
+    // It has had the trial from its start.
+    if (startedAt > pickedAt) return startedAt
+    // The first process of a place must count as running at the time of the write, in any wave.
+    if (isFirstPick) return Math.min(startedAt, this.#startedAt)
+    // A later one must count as the successor, even if it has been running for long.
+    return pickedAt
+  }
+
+  #valuesOf ({ refused, trial, rejected, end, lacksStream }: Member): Process['values'] {
+    if (refused.includes(this.part!)) return 'rejected'
+    // It may have crashed between its first report and its stream, or a late report may hide the
+    // cut of that stream.
+    if (end === undefined && lacksStream === true) return 'late'
+    // A later write may be bad only together with the trial.
+    const rejectsCommittedValues = rejected !== undefined && refused.length === 0
+    if (rejectsCommittedValues) return 'late'
+    const hasConfirmed = partsOf(trial).includes(this.part!)
+    return hasConfirmed ? 'applied' : 'late'
+  }
+
+  /** Returns true if each failure of a program came with the trial of another rollout. */
+  #sharesBlame ({ places, units }: Crew): boolean {
+    const picks = places.flatMap((place) => place.picks)
+    const members = picks.flatMap((pick) => units.get(pick)?.members ?? [])
+    const refusing = members.filter(({ refused }) => refused.includes(this.part!))
+    if (refusing.length > 0) return refusing.every(({ refused }) => refused.length > 1)
+    const failed = members.filter(({ end, probe }) => end ?? probe?.state === 'unready')
+    return failed.some(({ sentTrial }) => partsOf(sentTrial).some((part) => part !== this.part))
+  }
+
+  /** Returns the crews that have lost all their canaries. */
+  #emptiedCrews (): Crew[] {
+    // A process that seems gone may be on a node about which nothing is known.
+    if (this.gaps.length > 0) return []
+    const isEmpty = (place: TrialPlace): boolean => isAbandoned(place, this.#facts.now)
+    return this.crews.filter((crew) => hasPlaces(crew) && crew.places.every(isEmpty))
+  }
+
+  /** Returns true if a crew can have lost its canaries by accident, and had no move yet. */
+  #canBeAccident (crew: Crew): boolean {
+    return !showsHarm(crew, this.#facts.now) && !this.#trial!.moved.includes(crew.program)
+  }
+}
+
+/** The state machine fills in `revision` and `startedAt`. */
+function emptyTrial (): Trial {
+  return { revision: 0, startedAt: 0, steps: 0, waves: 0, places: {}, moved: [] }
+}
+
+function hasPlaces ({ places }: Crew): boolean {
+  return places.length > 0
+}
+
+/** Returns true if the canaries of a crew have said goodbye for a cause other than the values. */
+function hasEndedNormally ({ places, free, habit, isScaledToZero }: Crew): boolean {
+  if (places.some(({ unit }) => unit?.head.end!.how !== 'left')) return false
+  if (isScaledToZero || habit.saysGoodbye === true) return true
+  return places.every(({ unit }) => {
+    const { end, trial, isSpare } = unit!.head
+    if (isSpare === true && end!.by === 'request') return true
+    // If others stay, only a request explains why a canary has left.
+    return trial !== undefined && (end!.by === 'request' || free.length === 0)
+  })
+}
+
+/** Names the first canary of a crew that has lost all of them. */
+function endedCanaryOf ({ places, sample }: Crew): Findings {
+  const head = places[0]!.unit?.head
+  const { tenant, name } = head ?? sample
+  const instance = head?.instance ?? ''
+  return { count: 1, instances: [{ tenant, name, instance, problem: 'has ended with the values' }] }
+}
+
+/** Returns, by program, the number of well processes that a retry waits for. */
+function awaitsOf (crews: Crew[], now: number): Record<string, number> {
+  return Object.fromEntries(crews.map((crew) => [crew.program, awaitedCountOf(crew, now)]))
+}
+
+function awaitedCountOf ({ places, units }: Crew, now: number): number {
+  const picks = new Set(places.flatMap((place) => place.picks))
+  const unpicked = [...units.values()].filter(({ pick }) => !picks.has(pick))
+  // The others may be reconnecting or restarting at this moment.
+  const others = unpicked.filter((unit) => !isAbandoned({ unit }, now))
+  // A retry must not take the last healthy process of a program that has had more.
+  return places.every(hasLeft) ? 1 : Math.min(2, places.length + others.length)
+}
