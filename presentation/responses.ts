@@ -32,8 +32,9 @@ import type { locksReply } from '../plugins/api/locks.ts'
 import type { promoted } from '../plugins/api/promotions.ts'
 import type { proposalEffects } from '../plugins/features/delivery/routes/proposals/effects.ts'
 import type {
-  eventPage, proposalDetails, proposalPage, rolloutDetails, rolloutPage, submitted,
+  eventPage, proposalDetails, proposalPage, rolloutDetails, rolloutPage,
 } from '../plugins/features/delivery/routes/proposals/schemas.ts'
+import type { submitted } from '../plugins/api/submission.ts'
 import type { queueSchema } from '../plugins/api/queue.ts'
 import type { reach } from '../plugins/api/reach.ts'
 import type { checked, list as schemas } from '../plugins/features/schemas/routes/index.ts'

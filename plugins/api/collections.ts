@@ -190,4 +190,4 @@ async function collections (instance: FastifyInstance): Promise<void> {
   }
 }
 
-export default fp(collections, { name: 'api/collections', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'schemas'] })
+export default fp(collections, { name: 'api/collections', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'seams'] })

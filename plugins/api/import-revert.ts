@@ -4,9 +4,9 @@ import { Type } from '../../lib/schema-type.ts'
 import { Problem, type ProblemCode } from '../../model/problem.ts'
 import { writeOf } from '../../model/proposal-record.ts'
 import { findUndoneWrites, undoneWritesMax } from '../../storage/plan/undone-writes.ts'
-import { isSubmission, type Submission } from '../features/delivery/proposals/submit.ts'
+import type { Submission } from '../seams/plans.ts'
 import type { WriteRequest } from '../writes/index.ts'
-import { consumedFor } from '../features/delivery/consumers/consumed-for.ts'
+import { isSubmission } from './submission.ts'
 
 export const isRevert = Type.Optional(Type.Boolean({
   description: `States that the changes only take back up to ${undoneWritesMax} earlier writes, ` +
@@ -39,7 +39,7 @@ export async function admitRevert (request: FastifyRequest & { body: Submission 
     assertAllowed (tenant) {
       if (!access.can('read', tenant)) access.assert('read', undefined)
     },
-    findConsumed: consumedFor(request),
+    findConsumed: app.seams.plans.consumedFor(request),
   }).catch((error: unknown) => {
     if (error instanceof Problem && undoRefusals.includes(error.code)) return null
     throw error

@@ -14,15 +14,13 @@ import type { Compare } from '../../model/types.ts'
 import { writeStartOf } from '../../storage/read/write-bounds.ts'
 import { checkFault } from '../http/checks.ts'
 import { newMessage, newTags, problems, writeHeaders } from '../http/route-schemas.ts'
-import { isSubmission, submit } from '../features/delivery/proposals/submit.ts'
 import type { SuccessfulOutcome, WriteRequest } from '../writes/index.ts'
 import { assertUndoable, change, expectationOf, operationOf } from './import-changes.ts'
 import { checkCommit, statedCommit } from './import-commit.ts'
+import { markChange } from './import-mark.ts'
 import { admitRevert, isRevert } from './import-revert.ts'
-import { markChange } from '../features/git/routes/marks.ts'
 import { skippedChecks } from './planned-write.ts'
-import { acceptSubmission, renderStaging } from '../features/delivery/routes/proposals/render.ts'
-import { plannedStaging, submission, submitted } from '../features/delivery/routes/proposals/schemas.ts'
+import { acceptSubmission, isSubmission, plannedStaging, submission, submitted } from './submission.ts'
 
 /** Interval between reads of the history while a snapshot is being installed. */
 const retryMs = 50
@@ -107,13 +105,13 @@ async function imports (instance: FastifyInstance): Promise<void> {
       ? null
       : await app.responses.inTurn(request, async () => {
         if (hasLaterTypes) await completeWrite()
-        return await submit(app, request, write, request.body).catch(withoutForceHint)
+        return await app.seams.plans.submit(request, write, request.body).catch(withoutForceHint)
       })
     if (stored !== null) {
       if (dryRun !== true) return acceptSubmission(reply, stored)
       const { database: { revision } } = app
-      const { skippedChecks } = stored
-      return { previous: revision, revision, staging: renderStaging(stored), ...skippedChecks && { skippedChecks } }
+      const { staging, skippedChecks } = stored
+      return { previous: revision, revision, staging, ...skippedChecks && { skippedChecks } }
     }
     if (dryRun === true) {
       const skipped = await app.responses.inTurn(request, async () => {
@@ -151,7 +149,7 @@ async function imports (instance: FastifyInstance): Promise<void> {
       try {
         // Rejects duplicate members.
         parseEnvelope(Buffer.from(update.schema), app.config.jsonDepthMax)
-        await app.schemas.checker.assertCompiles(update.schema, catalog.tenant(tenant!)?.path ?? [], isWanted, reader)
+        await app.seams.schemas.assertCompiles(update.schema, catalog.tenant(tenant!)?.path ?? [], isWanted, reader)
       } catch (error) {
         if (!(error instanceof Problem) || !['INVALID_SCHEMA', 'INVALID_JSON'].includes(error.code)) throw error
         const { reason } = (error as Problem<'INVALID_SCHEMA'>).params
@@ -196,4 +194,4 @@ function withoutForceHint (error: unknown): never {
   throw new Problem('SCHEMA_VIOLATED', violations)
 }
 
-export default fp(imports, { name: 'api/imports', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'schemas', 'writes', 'trace', 'trials', 'consumers'] })
+export default fp(imports, { name: 'api/imports', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'writes', 'seams'] })

@@ -5,7 +5,6 @@ import readChanges from './changes/read.ts'
 import writeChanges from './changes/write.ts'
 import cluster from './cluster/index.ts'
 import collections from './collections.ts'
-import consumers from '../features/delivery/routes/consumers/index.ts'
 import docs, { type DocsOptions } from './docs/index.ts'
 import downloads from './downloads/index.ts'
 import health from './health/index.ts'
@@ -13,23 +12,18 @@ import history from './history/index.ts'
 import imports from './imports.ts'
 import keys from './keys/index.ts'
 import leases from './leases/index.ts'
-import leftOut from '../features/git/routes/left-out.ts'
 import locks from './locks.ts'
 import metrics from './metrics.ts'
 import promotions from './promotions.ts'
-import proposals from '../features/delivery/routes/proposals/index.ts'
-import marks from '../features/git/routes/marks.ts'
-import protection from '../features/delivery/routes/protection/index.ts'
 import queue from './queue.ts'
 import reach from './reach.ts'
 import receipts from './receipts/index.ts'
-import schemas from '../features/schemas/routes/index.ts'
 import tenants from './tenants.ts'
 import transactions from './transactions.ts'
 import usage from './usage.ts'
 import whoami from './whoami.ts'
 
-/** In the order of the OpenAPI document. */
+/** The routes of the store, in the order of the OpenAPI document. Those of the features follow. */
 const groups = [
   metrics,
   health,
@@ -41,23 +35,17 @@ const groups = [
   collections,
   usage,
   keys,
-  schemas,
   history,
   transactions,
   leases,
   imports,
   promotions,
-  proposals,
-  protection,
-  marks,
-  leftOut,
   reach,
   receipts,
   downloads,
   cluster,
   whoami,
   access,
-  consumers,
 ]
 
 /** Registers the route groups. Each group is encapsulated, so its hooks and decorators do not affect another group. */
@@ -66,7 +54,8 @@ async function api (app: FastifyInstance, { version, errors }: Omit<DocsOptions,
   app.addHook('onRoute', (route) => { routes.push(route) })
   await app.register(docs, { version, errors, routes })
   for (const group of groups) await app.register(group, { version })
+  for (const { plugin, ...options } of app.seams.routes) await app.register(plugin, { version, ...options })
 }
 
 // These plugins affect only routes that are registered after them.
-export default fp(api, { name: 'api', fastify: '5.x', encapsulate: true, dependencies: ['auth', 'metrics', 'validation', 'json', 'problems'] })
+export default fp(api, { name: 'api', fastify: '5.x', encapsulate: true, dependencies: ['auth', 'metrics', 'validation', 'json', 'problems', 'seams'] })

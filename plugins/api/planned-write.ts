@@ -6,7 +6,7 @@ import { changeType, data } from '../http/route-schemas.ts'
 import { checkFault } from '../http/checks.ts'
 import { sendJson } from '../http/send-json.ts'
 import type { PlanResult } from './run-plan.ts'
-import { acceptSubmission, renderStaging } from '../features/delivery/routes/proposals/render.ts'
+import { acceptSubmission } from './submission.ts'
 
 /** The fields of a change in the response. */
 export const plannedChange = {
@@ -56,6 +56,6 @@ export function rejectIdempotencyKey ({ headers }: FastifyRequest, advice: strin
 /** Sends the result of `runPlan`. */
 export function sendPlan (reply: FastifyReply, { fields, changes, submitted }: PlanResult): FastifyReply {
   if (submitted?.id !== undefined) return reply.send(acceptSubmission(reply, submitted))
-  const staged = submitted && { staging: renderStaging(submitted), skippedChecks: submitted.skippedChecks }
+  const staged = submitted && { staging: submitted.staging, skippedChecks: submitted.skippedChecks }
   return sendJson(reply, jsonBytesWith({ ...fields, ...staged }, { changes }))
 }

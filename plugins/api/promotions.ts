@@ -17,7 +17,7 @@ import { keyLimits, referenceLimits } from '../http/limits.ts'
 import { messageHeader, newMessage, problems } from '../http/route-schemas.ts'
 import { runPlan, type Plan } from './run-plan.ts'
 import { plannedChange, rejectIdempotencyKey, sendPlan, skippedChecks } from './planned-write.ts'
-import { plannedStaging, submission, submitted } from '../features/delivery/routes/proposals/schemas.ts'
+import { plannedStaging, submission, submitted } from './submission.ts'
 
 const examplePlan = 'k3VZ0d8rT1mQ5yXw.Zr1c0aQ9xT4m'
 
@@ -174,4 +174,4 @@ function scopeOf (catalog: Catalog, { from, to, collection, keys, delete: delete
   })
 }
 
-export default fp(promotions, { name: 'api/promotions', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'writes', 'trace', 'trials'] })
+export default fp(promotions, { name: 'api/promotions', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'writes', 'seams'] })

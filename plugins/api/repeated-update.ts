@@ -42,7 +42,7 @@ export async function confirmRepeated (
   // The tenant may have been renamed during the pauses.
   app.access.of(request).assert('write', write.then[0]!.tenant)
   const response = { revision: database.revision, timestamp: timestampText(database.timestamp), unchanged: true }
-  await app.schemas.dryRun(draft, { isWanted: () => !request.socket.destroyed })
+  await app.seams.schemas.dryRun(draft, { isWanted: () => !request.socket.destroyed })
   return response
 }
 

@@ -10,10 +10,11 @@ import type { Operation } from '../../model/types.ts'
 import type { PlannedOperation } from '../../storage/plan/planned-changes.ts'
 import { addSealedDefaults } from '../../storage/plan/sealed-defaults.ts'
 import { checkFault } from '../http/checks.ts'
-import { isSubmission, submit, type Submission, type Submitted } from '../features/delivery/proposals/submit.ts'
+import type { Submission, SubmissionResult } from '../seams/plans.ts'
 import type { WriteRequest } from '../writes/index.ts'
 import { memoryOf } from '../writes/memory-of.ts'
 import { retryConflicts } from '../../model/retry-conflicts.ts'
+import { isSubmission } from './submission.ts'
 
 type PlanRequest = FastifyRequest & { body: Submission & { plan?: string, message?: string } }
 
@@ -35,7 +36,7 @@ export interface PlanResult {
   fields: object
   /** A JSON array. */
   changes: Buffer
-  submitted?: Submitted
+  submitted?: SubmissionResult
 }
 
 const attemptsMax = 5
@@ -73,7 +74,7 @@ export async function runPlan (
     const fields = { ...plan.subject, previous: revision, revision, plan: id, ...plan.details }
     if (plan.changes.length === 0) return { fields, changes }
     const write = { ...plan.write, then: operationsOf(request, plan), planBytes: changes.length }
-    const submitted = isSubmission(body) ? await submit(app, request, write, body) : null
+    const submitted = isSubmission(body) ? await app.seams.plans.submit(request, write, body) : null
     if (submitted !== null) return { fields, changes, submitted }
     if (body.dryRun === true) return { fields: { ...fields, ...await app.tryWrite(request, write) }, changes }
     // A slow hook must not delay reads.

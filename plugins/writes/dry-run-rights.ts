@@ -1,9 +1,7 @@
 import { isDecimal, parentOf } from '../../model/names.ts'
 import type { Operation } from '../../model/types.ts'
 import type { Database } from '../../storage/database/database.ts'
-import { isSourceOf } from '../../storage/rows/sources.ts'
 import type { Access } from '../auth/callers/caller.ts'
-import type { BoundValue } from '../features/schemas/bindings.ts'
 
 /** The checks of a dry run for a caller who may not make the write (docs/decisions/0076). */
 export class DryRunRights {
@@ -41,18 +39,6 @@ export class DryRunRights {
     const skipped = ['validation hooks', 'quotas']
     if (hasHiddenAncestors) skipped.push('schemas of ancestors that the caller cannot read')
     return skipped
-  }
-
-  /** Removes the schemas that the list of schemas would not show to the caller. */
-  withVisibleSchemas (value: BoundValue): BoundValue {
-    const { catalog } = this.#database
-    const reader = catalog.tenantByName(value.tenant)
-    const isVisible = (from: string): boolean => {
-      if (this.#access.can('read', from)) return true
-      const row = catalog.tenantByName(from)?.collections.get(value.collection)
-      return row !== undefined && isSourceOf(catalog, reader, row)
-    }
-    return { ...value, sources: value.sources.filter(({ from }) => isVisible(from)) }
   }
 
   #nameOf (reference: string): string {

@@ -7,7 +7,6 @@ import { referenceTo } from '../http/references.ts'
 import { DryRunRights } from './dry-run-rights.ts'
 import { assertUnguarded, rebindGuards } from './guards.ts'
 import { prepareWrite } from './prepare-write.ts'
-import { addAborts } from '../features/delivery/rollouts/repair.ts'
 import { serverTiming } from './server-timing.ts'
 import { tryWrite } from './try-write.ts'
 import { pointerOf, type WriteRequest, type WriteSender } from './write-request.ts'
@@ -93,7 +92,7 @@ async function writes (app: FastifyInstance): Promise<void> {
     }
     const ack = ackOf(request)
     if (draft.repair !== undefined) {
-      await addAborts(request, draft)
+      await app.seams.plans.addAborts(request, draft)
       if (draft.then.some(({ type }) => type === 'tenant-rename')) await rebindGuards(app)
     }
     if (ack !== 'commit') {
@@ -122,7 +121,7 @@ export default fp(writes, {
   name: 'writes',
   fastify: '5.x',
   dependencies: [
-    'storage', 'raft', 'queue', 'auth', 'trace', 'schemas', 'write-checks', 'fairness',
+    'storage', 'raft', 'queue', 'auth', 'trace', 'seams', 'write-checks', 'fairness',
   ],
 })
 

@@ -1,6 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import { versionRefusal } from '../../model/cluster-version.ts'
 import type { WriteDraft } from '../../model/types.ts'
+import type { Access } from '../auth/callers/caller.ts'
 import { DryRunRights } from './dry-run-rights.ts'
 import { memoryOf } from './memory-of.ts'
 import type { WriteRequest } from './write-request.ts'
@@ -15,9 +16,9 @@ export async function tryWrite (
   const refusal = versionRefusal(draft, database.clusterVersion)
   if (refusal !== null) throw refusal
 
-  const rights = new DryRunRights(app.access.of(request), database)
+  const access = app.access.of(request)
   const isReader = write.allowsReaders === true && !app.canWrite(request, write.then)
-  await trySchemas(app, request, draft, isReader ? rights : null)
+  await trySchemas(app, request, draft, isReader ? access : null)
   if (!isReader) await tryHooks(app, request, draft, write)
 
   // Null turns protections and freezes off.
@@ -28,20 +29,21 @@ export async function tryWrite (
     const isHidden = isReader && outcome.code === 'QUOTA_EXCEEDED'
     if (!isHidden) throw app.rejectionOf(request, write, outcome)
   }
-  return isReader ? { skippedChecks: rights.skippedChecks(write.then) } : {}
+  if (!isReader) return {}
+  return { skippedChecks: new DryRunRights(access, database).skippedChecks(write.then) }
 }
 
 function trySchemas (
-  { config, schemas }: FastifyInstance,
+  { config, seams }: FastifyInstance,
   request: FastifyRequest,
   draft: WriteDraft,
-  readerRights: DryRunRights | null
+  reader: Access | null
 ): Promise<unknown> {
   const timeoutSeconds = config.requestTimeoutSeconds + config.writeTimeoutSeconds
   const deadline = performance.now() + timeoutSeconds * 1000
-  return schemas.dryRun(draft, {
+  return seams.schemas.dryRun(draft, {
     isWanted: () => !request.socket.destroyed && performance.now() < deadline,
-    reader: readerRights === null ? undefined : { owner: request.owner, rights: readerRights },
+    reader: reader === null ? undefined : { owner: request.owner, access: reader },
   })
 }
 

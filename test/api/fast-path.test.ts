@@ -367,8 +367,8 @@ const knownHooks: Array<[hook: string, reason: string]> = [
   ['api/schemas/put onSend', 'concerns another route'],
   ['api/schemas/put preParsing', 'concerns another route'],
   ['api/schemas/put preValidation', 'concerns another route'],
-  ['consul onSend', 'concerns other routes'],
-  ['consul onRequest', 'concerns other routes'],
+  ['api/consul onSend', 'concerns other routes'],
+  ['api/consul onRequest', 'concerns other routes'],
   ['GET onResponse', 'the handlers count their responses'],
   ['PUT onResponse', 'the handlers count their responses'],
 ]

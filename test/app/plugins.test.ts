@@ -52,7 +52,7 @@ function usedIn (file: ts.SourceFile, decorators: Set<string>): Set<string> {
   return used
 }
 
-test('each plugin declares the plugins whose decorators it uses', async (t) => {
+test('each plugin declares the plugins whose decorators it uses, and the store uses no feature', async (t) => {
   const { decorators } = await recordPlugins(t)
   const providers = new Map(decorators.filter(({ name }) => name !== 'config').map(({ name, plugin }) => [name, plugin]))
   const uses = plugins.flatMap(({ name, dependencies, file }) => [...filesOf(file)].flatMap((each) => (
@@ -62,6 +62,11 @@ test('each plugin declares the plugins whose decorators it uses', async (t) => {
     }))))
   t.ok(uses.some(({ text }) => text === 'queue uses raft of raft in plugins/queue/index.ts'), 'finds a destructured decorator')
   t.strictSame(uses.filter(({ isDeclared }) => !isDeclared).map(({ text }) => text), [])
+
+  const features = plugins.filter(({ file }) => pathOf(file).startsWith('plugins/features/')).map(({ name }) => name)
+  const store = plugins.filter(({ name }) => !features.includes(name))
+  t.ok(features.includes('consumers'))
+  t.strictSame(store.flatMap(({ dependencies }) => dependencies).filter((name) => features.includes(name)), [])
 })
 
 test('only encapsulated plugins add routes', async (t) => {

@@ -8,8 +8,8 @@ const base = ['formats/', 'model/', 'lib/']
 
 const server = ['app/', 'plugins/', 'discovery/', 'storage/']
 
-/** For plugins that use the other services, and that no service uses. */
-const aboveServices = ['plugins/', '!plugins/api/', '!plugins/features/console/', 'discovery/', 'storage/', ...base]
+/** The store reaches a feature only through `plugins/seams`. */
+const store = ['plugins/', '!plugins/features/', 'discovery/', 'storage/', ...base]
 
 /** Returns the layers that a part of the command line may import: the named parts, and none of the server. */
 function cli (...parts) {
@@ -21,8 +21,8 @@ const forCommands = cli('transfer', 'tree', 'sealing', 'writes', 'files', 'optio
 
 /**
  * Maps each layer to the other layers that it may import. A file belongs to the longest path that it starts with. In
- * the lists, a path also stands for the layers in its subfolders. `!` excludes a layer, and `type` allows only
- * `import type`, which loads no code.
+ * the lists, a path also stands for the layers in its subfolders. `!` excludes them, unless the list names one
+ * exactly. `type` allows only `import type`, which loads no code.
  */
 const layers = {
   'app/main.ts': cli('commands', 'options', 'failures', 'terminal'),
@@ -46,11 +46,16 @@ const layers = {
   'app/read-settings.ts': base,
   'app/version.ts': [],
   'app/': ['app/config.ts', 'app/read-settings.ts', 'app/version.ts', 'plugins/', 'discovery/', 'storage/', ...base],
-  'plugins/api/': ['plugins/', '!plugins/features/console/', 'discovery/', 'storage/', ...base],
+  // A proposal shows the schemas that apply to it.
+  'plugins/features/delivery/': [...store, 'plugins/features/schemas/'],
   'plugins/features/console/': base,
-  'plugins/features/': ['plugins/', 'discovery/', 'storage/', ...base],
-  'plugins/features/delivery/rollouts/': aboveServices,
-  'plugins/retention/': aboveServices,
+  'plugins/features/consul/': store,
+  'plugins/features/git/': store,
+  'plugins/features/schemas/': store,
+  'plugins/features/webhooks/': store,
+  'plugins/features/': store,
+  'plugins/api/': store,
+  'plugins/retention/': [...store, '!plugins/api/'],
   'plugins/': ['plugins/http/', 'plugins/connections/', 'plugins/raft/core/', 'discovery/', 'storage/', ...base],
   'plugins/raft/core/': [],
   'plugins/http/': ['plugins/connections/', 'storage/', ...base],
@@ -98,7 +103,14 @@ function isAllowed (from, file, isType) {
   // `app/` is a layer of its own, and does not stand for the entry of the command.
   const includesTarget = (path) => path === 'app/' ? to === path : to.startsWith(path)
   const allowed = isType ? layers[from].map((path) => path.replace(/^type /, '')) : layers[from]
-  return to === from || (allowed.some(includesTarget) && !allowed.includes(`!${to}`))
+  if (to === from || allowed.includes(to)) return true
+  const isExcluded = allowed.some((path) => path.startsWith('!') && to.startsWith(path.slice(1)))
+  return allowed.some(includesTarget) && !isExcluded
+}
+
+function adviceFor (file, imported) {
+  const needsSeam = file.startsWith('plugins/') && imported.startsWith('plugins/features/')
+  return needsSeam ? 'Call the feature through plugins/seams.' : 'Move the shared code to a lower layer.'
 }
 
 /** The commands are the files that `app/main.ts` registers. */
@@ -182,7 +194,7 @@ export default {
       if (name === 'typebox' && !isType && file !== 'lib/schema-type.ts') return 'Import Type from lib/schema-type.ts, which the build bundles.'
       if (!name.startsWith('.')) return layer === 'model/' && !modelPackages.test(name) ? `model/ must not import ${name}.` : null
       const imported = posix.join(file, '..', name)
-      if (!isAllowed(layer, imported, isType)) return `${layer} must not import ${imported}. Move the shared code to a lower layer.`
+      if (!isAllowed(layer, imported, isType)) return `${layer} must not import ${imported}. ${adviceFor(file, imported)}`
       const isForeign = isCommand(imported) || (groupOf(imported) !== undefined && groupOf(imported) !== groupOf(file))
       if (isForeign && file !== 'app/main.ts') return `A command must not import ${imported}. Move the shared code to a lower layer.`
       return cycleFaultOf(file, imported)

@@ -1,3 +1,4 @@
+import { readdirSync } from 'node:fs'
 import { ESLint } from 'eslint'
 import { test } from 'tap'
 import { project } from '../support/project.ts'
@@ -26,7 +27,8 @@ test('refuses each kind of import from a higher layer', async (t) => {
     ['model/new.ts', "import '../lib/disk/directory.ts'"],
     ['model/new.ts', "import 'node:fs'"],
     ['model/new.ts', "import 'yaml'"],
-    ['plugins/features/delivery/proposals/new.ts', "import '../rollouts/index.ts'"],
+    ['plugins/features/git/new.ts', "import '../consul/paths.ts'"],
+    ['plugins/features/schemas/new.ts', "import '../delivery/index.ts'"],
     ['plugins/raft/new.ts', "import '../retention/index.ts'"],
     ['lib/new.ts', "import '../model/names.ts'"],
     ['formats/new.ts', "import '../storage/rows/keys.ts'"],
@@ -41,6 +43,16 @@ test('refuses each kind of import from a higher layer', async (t) => {
     ['plugins/api/new.ts', "import '../../test/support/node.ts'"],
   ] as const) t.match((await faultsOf(file, text)).join(), /must not import/, file)
   t.strictSame(await faultsOf('storage/rows/new.ts', "import type {} from 'fastify'"), ['storage/rows/ must not use Fastify.'])
+})
+
+test('refuses imports from each folder of the store into each feature, also of types', async (t) => {
+  const features = [...readdirSync(`${project}/plugins/features`), 'new']
+  const text = features.map((name) => `import type {} from '../features/${name}/index.ts'`).join('\n')
+  const expected = features.map((name) => `must not import plugins/features/${name}/index.ts. Call the feature through plugins/seams.`)
+  for (const folder of readdirSync(`${project}/plugins`).filter((name) => name !== 'features')) {
+    const faults = await faultsOf(`plugins/${folder}/new.ts`, text)
+    t.strictSame(faults.map((fault) => fault.replace(/^\S+ /, '')), expected, folder)
+  }
 })
 
 test('lets the types of responses load no code of the server', async (t) => {
@@ -60,9 +72,10 @@ test('refuses an import that closes a cycle', async (t) => {
 })
 
 test('refuses an import that closes a cycle of folders, at any depth', async (t) => {
+  const delivery = 'plugins/features/delivery'
   for (const [file, text, cycle] of [
     ['plugins/auth/new.ts', "import '../writes/memory-of.ts'", 'plugins/auth/ -> plugins/writes/ -> plugins/auth/'],
-    ['plugins/writes/new.ts', "import type {} from '../proposals/submit.ts'", 'plugins/writes/ -> plugins/features/delivery/proposals/ -> plugins/writes/'],
+    [`${delivery}/proposals/new.ts`, "import type {} from '../rollouts/run.ts'", `${delivery}/proposals/ -> ${delivery}/rollouts/ -> ${delivery}/proposals/`],
     ['plugins/auth/jwt/new/new.ts', "await import('../../../writes/index.ts')", 'plugins/auth/ -> plugins/writes/ -> plugins/auth/'],
     ['plugins/raft/runtime/new.ts', "export * from '../requests/router.ts'", 'plugins/raft/runtime/ -> plugins/raft/requests/ -> plugins/raft/runtime/'],
   ] as const) t.match((await faultsOf(file, text)).join(), `Folder cycle: ${cycle}, because `, file)

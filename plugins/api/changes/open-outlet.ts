@@ -3,8 +3,6 @@ import { ResponseOutlet, type Outlet } from '../../feed/outlet.ts'
 import { SocketOutlet } from '../../feed/socket-outlet.ts'
 import type { Framing } from '../../feed/tail.ts'
 import { acceptWebSocket, asksForWebSocket, hasWebSockets } from '../../http/websocket.ts'
-import { socketReports } from '../../features/delivery/routes/consumers/socket-reports.ts'
-import { tenantOfFeed } from '../../features/delivery/routes/consumers/track-consumer.ts'
 
 const mediaTypes = { sse: 'text/event-stream; charset=utf-8', ndjson: 'application/x-ndjson; charset=utf-8' }
 
@@ -33,11 +31,11 @@ export function openOutlet (request: FastifyRequest, reply: FastifyReply, framin
 }
 
 function openSocket (request: FastifyRequest, reply: FastifyReply): Outlet | null {
-  const { config, database } = request.server
+  const { config, database, seams } = request.server
   const socket = acceptWebSocket(request, reply)
   if (socket === null) return null
   // Browsers and Java cannot read the headers of the response.
   const opened = { clusterId: database.clusterId, heartbeatSeconds: config.streamHeartbeatSeconds }
   socket.send(`${JSON.stringify({ opened })}\n`)
-  return new SocketOutlet(reply.raw, socket, socketReports(request, tenantOfFeed(request)?.id))
+  return new SocketOutlet(reply.raw, socket, seams.streams.onSocket(request))
 }

@@ -18,7 +18,6 @@ import { confirmInherit, inheritHeader } from '../inherit.ts'
 import { openOutlet } from './open-outlet.ts'
 import { deletedProblem, effectiveQueryOf, filterOf, framingOfRequest, prefersUntilEnd, sinceOf, waitSecondsOf, type FilterQuery } from './query.ts'
 import { assertReaderWelcome } from './refuse-reader.ts'
-import { admitToTrials, trackConsumer } from '../../features/delivery/routes/consumers/track-consumer.ts'
 import { EffectiveSource, type EffectiveQuery } from '../../feed/effective-source.ts'
 import { historySource, tenantSource, type Source } from '../../feed/source.ts'
 import { sourceInTurns } from '../../feed/source-in-turns.ts'
@@ -127,7 +126,7 @@ type HistoryRequest = FastifyRequest<{ Querystring: FilterQuery & { skipGaps?: b
 /** Routes that read the feed as pages, long polls or streams. */
 async function readRoutes (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
-  const { config, database, feed, feedHealth } = app
+  const { config, database, feed, feedHealth, seams } = app
   const limits = { pageBytesMax: config.pageBytesMax, pageScanMax: config.pageScanMax }
 
   /**
@@ -261,7 +260,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     const source = sourceInTurns(feedRequest.source, request)
     assertAccess(view)
     if (asksForWebSocket(request)) await prepareWebSocket(request, reply)
-    const trial = 'changewell-trials' in request.headers ? await admitToTrials(request, reply) : undefined
+    const trial = 'changewell-trials' in request.headers ? await seams.streams.admit(request, reply) : undefined
     // Permissions may have changed while the request waited for a revision.
     assertAccess(view)
     const vary = reply.getHeader('vary')
@@ -291,7 +290,7 @@ async function readRoutes (instance: FastifyInstance): Promise<void> {
     const canMove = move !== undefined
     const refusal = feedHealth.refusal ?? undefined
     const stream = { outlet, source, view, framing, since, isFinite, canMove, hold, trial, refusal }
-    feed.openStream(owner, stream, trackConsumer(request, isFinite))
+    feed.openStream(owner, stream, seams.streams.onOpen(request, isFinite))
     return reply
   }
 
@@ -368,7 +367,7 @@ export default fp(readRoutes, {
   fastify: '5.x',
   encapsulate: true,
   dependencies: [
-    'storage', 'raft', 'feed', 'moves', 'auth', 'metrics', 'fairness', 'consumers', 'trials',
+    'storage', 'raft', 'feed', 'moves', 'auth', 'metrics', 'fairness', 'seams',
     'cors', 'problems', 'fast-path', 'tls', 'feed-health',
   ],
 })

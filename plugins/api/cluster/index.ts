@@ -11,7 +11,6 @@ import { rejectConditions } from '../../http/checks.ts'
 import { consistencyQuery, problems, withHeaders } from '../../http/route-schemas.ts'
 import { faultToleranceMeter } from './fault-tolerance.ts'
 import { clusterHealthRoute } from './health.ts'
-import { healthCheckTestRoute } from '../../features/delivery/routes/health-check-test.ts'
 import { memberRoutes } from './members.ts'
 import { nodeRoutes } from './nodes.ts'
 import { assertChecksStay, checkRolloutSettings } from './rollout-settings.ts'
@@ -101,7 +100,6 @@ async function cluster (instance: FastifyInstance, { version }: { version: strin
   })
 
   clusterHealthRoute(instance, version)
-  healthCheckTestRoute(instance)
   memberRoutes(instance)
   nodeRoutes(instance)
   slowWritesRoute(instance)

@@ -5,7 +5,7 @@ import { Type } from '../../../lib/schema-type.ts'
 import type { Settings } from '../../../model/types.ts'
 import { checkFault } from '../../http/checks.ts'
 import { referenceLimits } from '../../http/limits.ts'
-import { checkName, stageRequests } from '../../features/delivery/routes/proposals/schemas.ts'
+import { checkName, stageRequests } from '../submission.ts'
 import { checkEndpoint, webhook } from './webhooks.ts'
 
 const { headers, timeoutMs } = webhook.properties

@@ -19,14 +19,12 @@ import {
   change, exampleChange, keyParams, messageHeader, newMessage, problems, revision, tenantParams,
 } from '../../http/route-schemas.ts'
 import { sendJson } from '../../http/send-json.ts'
-import { isSubmission } from '../../features/delivery/proposals/submit.ts'
-import { deletesLeftover } from './leftovers.ts'
 import { runPlan } from '../run-plan.ts'
 import { pastQuery, pastRevisionOf } from '../past-revision.ts'
 import { plannedChange, planNotes, rejectIdempotencyKey, sendPlan } from '../planned-write.ts'
-import { plannedStaging, submission, submitted } from '../../features/delivery/routes/proposals/schemas.ts'
+import { isSubmission, plannedStaging, submission, submitted } from '../submission.ts'
+import { deletesLeftover } from './leftovers.ts'
 import { historyQuery, nextBefore, tenantHistoryRoute } from './tenant-history.ts'
-import { tenantRolloutsRoute } from '../../features/delivery/routes/tenant-rollouts.ts'
 import { undoRoute } from './undo.ts'
 
 export const history = Type.Object({
@@ -66,7 +64,6 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
   const { database, config } = app
 
   tenantHistoryRoute(instance)
-  tenantRolloutsRoute(instance)
   undoRoute(instance)
 
   app.get('/tenants/:tenant/collections/:collection/keys/:key/history', {
@@ -171,4 +168,4 @@ async function historyRoutes (instance: FastifyInstance): Promise<void> {
   })
 }
 
-export default fp(historyRoutes, { name: 'api/history', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'writes', 'trace', 'schemas', 'trials', 'consumers'] })
+export default fp(historyRoutes, { name: 'api/history', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'fairness', 'writes', 'seams'] })

@@ -9,20 +9,21 @@ import { readWholeWrite, type WholeWrite } from '../../../storage/plan/whole-wri
 import { tenantNameOf, type Change } from '../../../storage/rows/change.ts'
 import type { Access } from '../../auth/callers/caller.ts'
 import type { DataRole } from '../../auth/rights/rights.ts'
-import { locate } from '../../features/delivery/proposals/locate.ts'
-import { Permitted } from '../../features/delivery/proposals/permitted.ts'
+import type { PlanSeam } from '../../seams/plans.ts'
 
 /** An error names at most this many parts of a write. */
 const partsMax = 10
 
 export class UndoRights {
   readonly #database: Database
+  readonly #plans: PlanSeam
   readonly #access: Access
   readonly #tenant: string | undefined
 
   /** @param tenant selects the changes of this tenant and its descendants */
-  constructor (database: Database, access: Access, tenant: string | undefined) {
+  constructor (database: Database, plans: PlanSeam, access: Access, tenant: string | undefined) {
     this.#database = database
+    this.#plans = plans
     this.#access = access
     this.#tenant = tenant
   }
@@ -55,8 +56,7 @@ export class UndoRights {
   async roleFor (record: ProposalRecord | undefined): Promise<DataRole> {
     if (record === undefined) return 'write'
     if (this.#tenant !== undefined) return this.#directRoleOn(this.#tenant, record) ?? 'write'
-    const database = this.#database
-    return new Permitted(this.#access, database.access, await locate(database, record)).roleFor('undo') ?? 'write'
+    return await this.#plans.undoRole(this.#access, record)
   }
 
   #directRoleOn (tenant: string, record: ProposalRecord | undefined): DataRole | undefined {

@@ -6,7 +6,6 @@ import { newStateTypes, type NewState } from '../../../model/plan-note.ts'
 import { Problem, type Problems } from '../../../model/problem.ts'
 import { Type } from '../../../lib/schema-type.ts'
 import { assertClusterVersion } from '../../../model/cluster-version.ts'
-import type { Violations } from '../../../model/schema-violation.ts'
 import { findNewState } from '../../../storage/plan/new-state.ts'
 import { UndoStates } from '../../../storage/plan/undo-states.ts'
 import { planUndo, type Undo } from '../../../storage/plan/undo.ts'
@@ -14,13 +13,10 @@ import { readWholeWrite, type WholeWrite } from '../../../storage/plan/whole-wri
 import { checkFault } from '../../http/checks.ts'
 import { tenantNameLimits } from '../../http/limits.ts'
 import { messageHeader, newMessage, problems } from '../../http/route-schemas.ts'
-import { isSubmission } from '../../features/delivery/proposals/submit.ts'
-import { boundValuesOf } from '../../features/schemas/bindings.ts'
-import { consumedFor } from '../../features/delivery/consumers/consumed-for.ts'
 import { runPlan, type Plan } from '../run-plan.ts'
 import { plannedChange, planNotes, rejectIdempotencyKey, sendPlan } from '../planned-write.ts'
-import { plannedStaging, submission, submitted } from '../../features/delivery/routes/proposals/schemas.ts'
-import { truncated, violations } from '../../features/schemas/routes/shared.ts'
+import { isSubmission, plannedStaging, submission, submitted } from '../submission.ts'
+import { truncated, violations } from '../violations.ts'
 import { UndoRights } from './undo-rights.ts'
 
 const params = Type.Object({
@@ -90,7 +86,7 @@ type UndoRequest = FastifyRequest<{ Params: Static<typeof params>, Body: Static<
 /** The route that takes back one atomic write. */
 export function undoRoute (instance: FastifyInstance): void {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
-  const { database } = app
+  const { database, seams } = app
 
   app.post('/changes/:revision/undo', {
     config: { role: 'any', takesTurn: true },
@@ -117,7 +113,7 @@ export function undoRoute (instance: FastifyInstance): void {
     rejectIdempotencyKey(request, 'a repeated undo changes nothing')
     const { tenant } = request.body
     if (tenant !== undefined) checkFault(validateTenantName(tenant), '/tenant')
-    const rights = new UndoRights(database, app.access.of(request), tenant)
+    const rights = new UndoRights(database, seams.plans, app.access.of(request), tenant)
     let obstacle: NewState | undefined
     const readPlan = (): Promise<Plan> => readUndo(request, rights, (found) => { obstacle = found })
     try {
@@ -154,7 +150,7 @@ export function undoRoute (instance: FastifyInstance): void {
       needsDescendants: isJudged,
     })
     const { changes, compare, expectedTenantNames, expectedCollections, tenants } = undo
-    const newState = isJudged ? await findNewState(database, whole, undo, consumedFor(request)) : undefined
+    const newState = isJudged ? await findNewState(database, whole, undo, seams.plans.consumedFor(request)) : undefined
     // A proposal is undone only once. The role of a repeated request permits no further change.
     if (needsReturn && changes.length > 0 && (newState || record!.state !== 'applied')) {
       if (newState) onObstacle(newState)
@@ -165,6 +161,7 @@ export function undoRoute (instance: FastifyInstance): void {
     if (isRepair) delete content.rollout
     const endsRecord = record?.state === 'applied' && !isSubmission(content) && await leavesNothing(request, whole, undo)
     await new UndoStates(database, whole, undo).addInherited()
+    const broken = await seams.schemas.violationsOf(undo.catalog, changes, () => !request.socket.destroyed)
     const { previous, revision, isPart } = whole
     const conditions = { compare, expectedTenantNames, expectedCollections }
     return {
@@ -173,7 +170,7 @@ export function undoRoute (instance: FastifyInstance): void {
       write: { ...conditions, skipsSchemas: true, role, isRepair, ...endsRecord && { undoes: record } },
       defaultMessage: `Undo ${isPart ? 'a part of ' : ''}revision ${revision}`,
       subject: { undone: { previous, revision, events, tenants, ...isPart && { isPart } } },
-      details: { ...undo.notes, ...newState && { newState }, ...await findViolations(request, undo) },
+      details: { ...undo.notes, ...newState && { newState }, ...broken },
     }
   }
 
@@ -203,18 +200,6 @@ export function undoRoute (instance: FastifyInstance): void {
     const { revision } = request.params
     const advice = newState === undefined ? await rights.adviceFor(revision, refusal.mayPropose === true) : { newState }
     return new Problem('FORBIDDEN', { ...refusal, undo: { revision, ...advice } }, { pointer: problem.pointer })
-  }
-
-  /** A check that is too slow, or finds no worker, must not stop the undo. */
-  async function findViolations (request: FastifyRequest, { catalog, changes }: Undo): Promise<Violations> {
-    const values = boundValuesOf(catalog, { then: changes })
-    if (values.length === 0) return { violations: [] }
-    try {
-      return await app.schemas.checker.check(values, () => !request.socket.destroyed)
-    } catch (error) {
-      if (!(error instanceof Problem)) throw error
-      return { violations: [], truncated: true }
-    }
   }
 }
 

@@ -116,4 +116,4 @@ async function patchRoute (instance: FastifyInstance): Promise<void> {
   })
 }
 
-export default fp(patchRoute, { name: 'api/keys/patch', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'metrics', 'trace', 'fairness'] })
+export default fp(patchRoute, { name: 'api/keys/patch', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'metrics', 'trace', 'fairness', 'seams'] })

@@ -8,7 +8,6 @@ import { readNewestEffectiveValue } from '../../../storage/read/inheritance.ts'
 import type { Origin } from '../../raft/requests/consensus.ts'
 import { FairSemaphore } from '../../fairness/fair-semaphore.ts'
 import { WaitingRoom } from '../../fairness/waiting-room.ts'
-import { addAborts } from '../../features/delivery/rollouts/repair.ts'
 import { Attempts, isConflict } from './attempts.ts'
 import { readSources } from './find.ts'
 import { expiryOf } from './key-route.ts'
@@ -122,7 +121,7 @@ export class Patcher {
     put.data = patched.value.data
     if (put.ttlSeconds === undefined && put.lease === undefined) Object.assign(put, patched.value.kept)
     if (attempts !== null) draft.idempotency = attempts.next
-    if (draft.repair !== undefined) await addAborts(task.request, draft)
+    if (draft.repair !== undefined) await this.#app.seams.plans.addAborts(task.request, draft)
     return await this.#app.raft.propose(draft, task.origin)
   }
 

@@ -79,4 +79,4 @@ function readFiles (): Map<string, Buffer> {
   return new Map(names.filter((name) => extname(name) !== '').map((name) => [name, readFileSync(new URL(name, folder))]))
 }
 
-export default fp(consoleRoutes, { name: 'console', fastify: '5.x', encapsulate: true, dependencies: ['auth', 'metrics'] })
+export default fp(consoleRoutes, { name: 'api/console', fastify: '5.x', encapsulate: true, dependencies: ['auth', 'metrics'] })

@@ -17,7 +17,7 @@ const browserHeaders = {
 const schema = { hide: true }
 
 /** Serves the key-value API of Consul (docs/operating/consul-api.md). Register it with the prefix /v1. */
-async function consul (app: FastifyInstance): Promise<void> {
+async function consulRoutes (app: FastifyInstance): Promise<void> {
   const reader = new Reader(app)
   useBuffers(app, '*')
   app.addHook('onRequest', (request, reply, next) => {
@@ -64,6 +64,6 @@ function foreignPage (request: FastifyRequest): Problem | undefined {
   return new Problem('ORIGIN_NOT_ALLOWED', { origin: origin ?? 'unknown' })
 }
 
-export default fp(consul, {
-  name: 'consul', fastify: '5.x', encapsulate: true, dependencies: ['auth', 'cors', 'feed', 'feed-health', 'problems', 'raft', 'storage', 'writes', 'fairness'],
+export default fp(consulRoutes, {
+  name: 'api/consul', fastify: '5.x', encapsulate: true, dependencies: ['auth', 'cors', 'feed', 'feed-health', 'problems', 'raft', 'storage', 'writes', 'fairness'],
 })

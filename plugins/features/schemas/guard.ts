@@ -3,10 +3,12 @@ import type { Violations } from '../../../model/schema-violation.ts'
 import type { WriteDraft } from '../../../model/types.ts'
 import type { Database } from '../../../storage/database/database.ts'
 import { CatchUp } from '../../raft/requests/catch-up.ts'
+import type { DryRunOptions } from '../../seams/schemas.ts'
 import { boundValuesOf, haveSameSchemas, type BoundValue } from './bindings.ts'
 import type { SchemaChecker } from './checker.ts'
 import { assertExistingValues, newSchemasOf, type NewSchema } from './existing-values.ts'
 import { KeyOrder } from './key-order.ts'
+import { withVisibleSchemas } from './visible-schemas.ts'
 
 export interface SchemaGuardOptions {
   database: Database
@@ -29,16 +31,6 @@ export interface GuardedWrite {
   pass (release?: () => void, isStillValid?: (write: GuardedWrite) => boolean): void
   refuse (problem: Problem | null): void
   earlierWrites (): Promise<void>
-}
-
-export interface DryRunOptions {
-  isWanted: () => boolean
-  /** Set if the caller may not make the write. */
-  reader?: {
-    /** See `SchemaChecker.check`. */
-    owner: string
-    rights: { withVisibleSchemas: (value: BoundValue) => BoundValue }
-  } | undefined
 }
 
 /** Holds back the puts that the new schemas of a write will bind, until the outcome of this write is known. */
@@ -131,8 +123,9 @@ export class SchemaGuard {
   async dryRun (draft: WriteDraft, options: DryRunOptions, seconds: number): Promise<void> {
     if (draft.skipsSchemas === true) return
     const { isWanted, reader } = options
-    const bound = boundValuesOf(this.#options.database.catalog, draft)
-    const values = reader === undefined ? bound : bound.map((value) => reader.rights.withVisibleSchemas(value))
+    const { catalog } = this.#options.database
+    let values = boundValuesOf(catalog, draft)
+    if (reader !== undefined) values = values.map((value) => withVisibleSchemas(catalog, reader.access, value))
     const found = await this.#options.checker.check(values, isWanted, reader?.owner)
     await this.#assertExistingValues(draft, options, { found, seconds })
   }

@@ -1,23 +1,19 @@
 import type { FastifyInstance } from 'fastify'
 import fp from 'fastify-plugin'
+import { Problem } from '../../../model/problem.ts'
+import type { Violations } from '../../../model/schema-violation.ts'
 import type { WriteDraft } from '../../../model/types.ts'
 import { requestKey } from '../../../storage/rows/keys.ts'
 import { decodeRequest } from '../../../storage/rows/outcomes.ts'
 import { eventCounter, gauge } from '../../metrics/collectors.ts'
+import { boundValuesOf, type BoundValue } from './bindings.ts'
 import { SchemaChecker } from './checker.ts'
-import { SchemaGuard, type DryRunOptions } from './guard.ts'
+import { SchemaGuard } from './guard.ts'
+import routes from './routes/index.ts'
 
 declare module 'fastify' {
   interface FastifyInstance {
-    schemas: {
-      checker: Pick<SchemaChecker, 'check' | 'assertCompiles'>
-      /**
-       * Checks a write that will not be made. Call it after a read barrier.
-       *
-       * @throws Problem if a schema refuses the write
-       */
-      dryRun: (draft: WriteDraft, options: DryRunOptions) => Promise<void>
-    }
+    schemas: { checker: Pick<SchemaChecker, 'check' | 'assertCompiles'> }
   }
 }
 
@@ -51,10 +47,26 @@ async function schemas (app: FastifyInstance): Promise<void> {
 
   raft.addWriteGate({ phase: 'schemas', admit: (write) => guard.checkValues(write), abandon: () => guard.abandon() })
   raft.addWriteGate({ phase: 'new-schemas', admit: (write) => guard.checkNewSchemas(write), abandon: () => guard.abandon() })
-  app.decorate('schemas', {
-    checker, dryRun: (draft, options) => guard.dryRun(draft, options, config.requestTimeoutSeconds),
-  })
+  app.decorate('schemas', { checker })
+  app.seams.schemas = {
+    dryRun: (draft, options) => guard.dryRun(draft, options, config.requestTimeoutSeconds),
+    violationsOf: (catalog, then, isWanted) => listViolations(checker, boundValuesOf(catalog, { then }), isWanted),
+    assertCompiles: (text, path, isWanted, reader) => checker.assertCompiles(text, path, isWanted, reader),
+  }
+  app.seams.routes.push({ plugin: routes })
   app.addHook('onClose', () => checker.close())
 }
 
-export default fp(schemas, { name: 'schemas', fastify: '5.x', dependencies: ['storage', 'raft', 'metrics'] })
+async function listViolations (
+  checker: SchemaChecker, values: readonly BoundValue[], isWanted: () => boolean
+): Promise<Violations> {
+  if (values.length === 0) return { violations: [] }
+  try {
+    return await checker.check(values, isWanted)
+  } catch (error) {
+    if (!(error instanceof Problem)) throw error
+    return { violations: [], truncated: true }
+  }
+}
+
+export default fp(schemas, { name: 'schemas', fastify: '5.x', dependencies: ['storage', 'raft', 'metrics', 'seams'] })

@@ -18,7 +18,7 @@ export interface Check {
 
 /** Returns the checks that the write of a proposal would have to pass now. Call this after a read barrier. */
 export function checksOf (app: FastifyInstance, request: FastifyRequest, write: WriteDraft): Check[] {
-  const { config, database, schemas, writeChecks } = app
+  const { config, database, seams, writeChecks } = app
   const deadline = performance.now() + (config.requestTimeoutSeconds + config.writeTimeoutSeconds) * 1000
   const isWanted = (): boolean => !request.socket.destroyed && performance.now() < deadline
   const bound = write.skipsSchemas === true ? [] : boundValuesOf(database.catalog, write)
@@ -26,7 +26,7 @@ export function checksOf (app: FastifyInstance, request: FastifyRequest, write: 
   return [{
     type: 'schemas',
     names: [...new Set(bound.map(({ collection }) => collection))],
-    run: () => schemas.dryRun(write, { isWanted }),
+    run: () => seams.schemas.dryRun(write, { isWanted }),
   }, {
     type: 'hooks',
     names: hooks,

@@ -5,7 +5,7 @@ import { isDecimal } from '../../../../model/names.ts'
 import { Problem } from '../../../../model/problem.ts'
 import { proposalLimits, type Creation, type NewProposal, type ProposalContent } from '../../../../model/proposal-record.ts'
 import { refusalOf } from '../../../../model/protection.ts'
-import type { Rollout, StageRequest } from '../../../../model/rollout-record.ts'
+import type { Rollout } from '../../../../model/rollout-record.ts'
 import type { Operation, WriteDraft } from '../../../../model/types.ts'
 import { assertNoLateValue } from '../../../../storage/plan/late-values.ts'
 import { contentTooLarge, planProposalContent } from '../../../../storage/plan/proposal-content.ts'
@@ -15,19 +15,11 @@ import { assertNoOtherRollout } from './other-rollouts.ts'
 import { reachedDefaults, stagesOf } from './required-stages.ts'
 import { planRollout } from './stages.ts'
 import { operationOf } from './step-writes.ts'
+import type { Submission } from '../../../seams/plans.ts'
 import type { WriteRequest } from '../../../writes/index.ts'
 import { describeAuthor } from './author.ts'
 import { forecastFor, type ShownForecast } from '../trials/forecast.ts'
 import { assertScope } from './permitted.ts'
-
-/** The fields of a request that turn its write into a proposal or a rollout. */
-export interface Submission {
-  propose?: boolean
-  stages?: StageRequest[]
-  /** Asks for the stages of the protections that the write reaches. */
-  rollout?: boolean
-  dryRun?: boolean
-}
 
 export interface Submitted extends NewProposal {
   /** Absent in a dry run. */
@@ -36,10 +28,6 @@ export interface Submitted extends NewProposal {
   existing?: true
   forecast?: ShownForecast | undefined
   skippedChecks?: string[]
-}
-
-export function isSubmission ({ propose, rollout, stages = [] }: Submission): boolean {
-  return propose === true || rollout === true || stages.length > 0
 }
 
 /**

@@ -1,5 +1,7 @@
 /* Plans the action `advance`: how a rollout continues before, between and after its stages. */
-import type { NewEvent, ProposalContent, ProposalRecord } from '../../../../model/proposal-record.ts'
+import type {
+  NewEvent, ProposalContent, ProposalRecord,
+} from '../../../../model/proposal-record.ts'
 import {
   hasStarted, isTrialStage, labelOf, withoutRings, type Stage,
 } from '../../../../model/rollout-record.ts'

@@ -1,5 +1,7 @@
 /* Relates a rollout to the others that run at the same time. */
-import { isRolling, type ProposalEvent, type ProposalRecord } from '../../../../model/proposal-record.ts'
+import {
+  isRolling, type ProposalEvent, type ProposalRecord,
+} from '../../../../model/proposal-record.ts'
 import { hasStarted, labelOf, type Stage } from '../../../../model/rollout-record.ts'
 import type { Database } from '../../../../storage/database/database.ts'
 import type { Proposals } from '../../../../storage/rows/proposals.ts'

@@ -1,4 +1,6 @@
-import type { ProposalContent, ProposalRecord, Transition } from '../../../../model/proposal-record.ts'
+import type {
+  ProposalContent, ProposalRecord, Transition,
+} from '../../../../model/proposal-record.ts'
 import type { Freeze } from '../../../../model/protection.ts'
 import { decide, idleLookMs } from '../../../../model/rollout/decide.ts'
 import type { Advance, LookFacts } from '../../../../model/rollout/facts.ts'

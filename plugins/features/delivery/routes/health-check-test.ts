@@ -1,4 +1,5 @@
 import type { FastifyInstance } from 'fastify'
+import fp from 'fastify-plugin'
 import type { Static, TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../../../lib/schema-type.ts'
 import type { HealthCheck, HealthTarget } from '../../../../model/rollout-record.ts'
@@ -28,7 +29,7 @@ export const healthCheckTest = Type.Object({
 type HealthCheckTest = Static<typeof healthCheckTest>
 
 /** The command line can have another network than the nodes, so a node makes the call. */
-export function healthCheckTestRoute (instance: FastifyInstance): void {
+async function healthCheckTestRoute (instance: FastifyInstance): Promise<void> {
   const closing = new AbortController()
   instance.addHook('preClose', async () => closing.abort())
   instance.withTypeProvider<TypeBoxTypeProvider>().post('/cluster/health-checks/test', {
@@ -75,3 +76,7 @@ function errorOf ({ body }: Answer): string | undefined {
   if (body?.status !== 'error' || typeof body.errorType !== 'string' || typeof body.error !== 'string') return undefined
   return body.error.slice(0, errorLengthMax).replace(/[\p{Cc}\p{Cs}]/gu, ' ')
 }
+
+export default fp(healthCheckTestRoute, {
+  name: 'api/health-check-test', fastify: '5.x', encapsulate: true, dependencies: ['auth'],
+})

@@ -1,4 +1,5 @@
 import type { FastifyInstance } from 'fastify'
+import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../../../lib/schema-type.ts'
 import { commitOf } from '../../../../model/commit.ts'
@@ -62,7 +63,7 @@ export const tenantRollouts = Type.Object({
 })
 
 /** Route for the rollouts that reach a tenant. A trial has no revision, so the history cannot show it. */
-export function tenantRolloutsRoute (instance: FastifyInstance): void {
+async function tenantRolloutsRoute (instance: FastifyInstance): Promise<void> {
   const app = instance.withTypeProvider<TypeBoxTypeProvider>()
   const { database } = app
 
@@ -150,3 +151,7 @@ function render (record: ProposalRecord, keys: ReachedKey[]) {
     hasMoreKeys: keys.length > keysMax,
   }
 }
+
+export default fp(tenantRolloutsRoute, {
+  name: 'api/tenant-rollouts', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth'],
+})

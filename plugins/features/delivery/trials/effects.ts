@@ -1,4 +1,6 @@
-import { isRolling, isWithdrawing, type ProposalContent } from '../../../../model/proposal-record.ts'
+import {
+  isRolling, isWithdrawing, type ProposalContent,
+} from '../../../../model/proposal-record.ts'
 import { trialLimits } from '../../../../model/trial.ts'
 import type { Database } from '../../../../storage/database/database.ts'
 import {

@@ -3,35 +3,12 @@ import fp from 'fastify-plugin'
 import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../../../lib/schema-type.ts'
 import { assertClusterVersion } from '../../../../model/cluster-version.ts'
-import { joinParts, markKinds, markLimits, markPartBytes, type MarkChange } from '../../../../model/mark.ts'
+import { joinParts, markLimits, type MarkChange } from '../../../../model/mark.ts'
 import { validateReference, validateTenantName } from '../../../../model/names.ts'
 import { readMark } from '../../../../storage/read/marks.ts'
+import { kind, replacement } from '../../../api/import-mark.ts'
 import { checkFault } from '../../../http/checks.ts'
-import { tenantNameLimits } from '../../../http/limits.ts'
 import { problems, tenantParams } from '../../../http/route-schemas.ts'
-
-const kind = Type.Enum([...markKinds], {
-  description: 'The way of applying: `git` with `--git`, and `folder` without it.',
-  examples: ['git'],
-})
-
-const replacement = {
-  ifVersion: Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description: 'The version that the mark must have.' }),
-  parts: Type.Array(Type.String({ maxLength: markPartBytes, pattern: '^[A-Za-z0-9+/=]*$', examples: ['H4sI'] }), {
-    maxItems: markLimits.contentBytes / markPartBytes, description: 'The content in Base64. The node joins the parts, and accepts any content. `GET /tenants/{tenant}/left-out` compares a mark of the kind `git` with the data.',
-  }),
-}
-
-/** The member of `POST /imports`. */
-export const markChange = Type.Object({
-  tenant: Type.String({ description: 'Name of the tenant.', examples: ['acme'], limits: tenantNameLimits }),
-  kind,
-  ...replacement,
-}, {
-  additionalProperties: false,
-  description: 'Replaces the mark of the tenant with this name in the same step, also if the request starts a rollout. ' +
-    'A proposal replaces it when it is approved. A dry run ignores it. See `PUT /tenants/{tenant}/marks/{kind}`.',
-})
 
 const version = Type.Integer({ minimum: 0, description: 'Counts the replacements of the mark.' })
 const params = Type.Object({ ...tenantParams('no-such-tenant').properties, kind })

@@ -14,9 +14,10 @@ import { collectionParams, consistencyQuery, data, keyParams, missing, problems,
 import { sendJson } from '../../../http/send-json.ts'
 import { boundValuesOf, schemaSourcesOf } from '../bindings.ts'
 import putRoute from './put.ts'
+import { from, truncated, violations } from '../../../api/violations.ts'
 import {
-  collectionRoute, exampleSchema, fields, from, jsonSchema, patternPurpose, schemaParams, schemaRoute, toWritten,
-  truncated, violations, type Written,
+  collectionRoute, exampleSchema, fields, jsonSchema, patternPurpose, schemaParams, schemaRoute, toWritten,
+  type Written,
 } from './shared.ts'
 
 type ListedSchema = SchemaRow & { from: string }

@@ -12,9 +12,8 @@ import { useRawBodies } from '../../../http/raw-bodies.ts'
 import { missing, newMessage, problems, writeHeaders, written } from '../../../http/route-schemas.ts'
 import type { WriteRequest } from '../../../writes/index.ts'
 import { confirmRepeated, mayBeRepeated, updated } from '../../../api/repeated-update.ts'
-import {
-  exampleSchema, fields, jsonSchema, schemaParams, schemaRoute, toWritten, truncated, violations, type Written,
-} from './shared.ts'
+import { truncated, violations } from '../../../api/violations.ts'
+import { exampleSchema, fields, jsonSchema, schemaParams, schemaRoute, toWritten, type Written } from './shared.ts'
 
 const setQuery = Type.Object({
   force: Type.Boolean({ default: false, description: 'Sets the schema even if existing values violate it.' }),
@@ -95,4 +94,4 @@ async function putRoute (instance: FastifyInstance): Promise<void> {
   })
 }
 
-export default fp(putRoute, { name: 'api/schemas/put', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'schemas'] })
+export default fp(putRoute, { name: 'api/schemas/put', fastify: '5.x', encapsulate: true, dependencies: ['storage', 'raft', 'auth', 'writes', 'schemas', 'seams'] })

@@ -20,7 +20,8 @@ import { Permitted } from '../../proposals/permitted.ts'
 import { finalWrite } from '../../proposals/step-writes.ts'
 import { forecastFor } from '../../trials/forecast.ts'
 import { list } from '../consumers/index.ts'
-import { forecast, gaps, idParams } from './schemas.ts'
+import { forecast, gaps } from '../../../../api/submission.ts'
+import { idParams } from './schemas.ts'
 
 const listedMax = 100
 

@@ -18,8 +18,9 @@ import { effectsRoute } from './effects.ts'
 import { eraseRoute } from './erase.ts'
 import { listRoutes } from './lists.ts'
 import { renderProgress } from './progress.ts'
-import { acceptSubmission, renderChanges, renderEvent, renderProposal } from './render.ts'
-import { idParams, proposal, proposalDetails, reason, rolloutDetails, stageRequests, submitted } from './schemas.ts'
+import { acceptSubmission, stageRequests, submitted } from '../../../../api/submission.ts'
+import { renderChanges, renderEvent, renderProposal, renderSubmitted } from './render.ts'
+import { idParams, proposal, proposalDetails, reason, rolloutDetails } from './schemas.ts'
 
 const decisions: Record<Decision, { of: 'Proposal' | 'Rollout', summary: string, description: string }> = {
   approve: {
@@ -139,7 +140,8 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
     },
   }, async (request, reply) => {
     if (request.body.message !== undefined) checkFault(validateMessage(request.body.message), '/message')
-    return acceptSubmission(reply, await renew(app, request, { id: request.params.id, ...request.body }))
+    const renewed = await renew(app, request, { id: request.params.id, ...request.body })
+    return acceptSubmission(reply, renderSubmitted(renewed))
   })
 
   async function findRollout (request: FastifyRequest, id: number): Promise<ProposalRecord> {
@@ -153,5 +155,5 @@ export default fp(proposalRoutes, {
   name: 'api/proposals',
   fastify: '5.x',
   encapsulate: true,
-  dependencies: ['storage', 'raft', 'auth', 'consumers', 'trials', 'fairness', 'schemas', 'write-checks', 'writes', 'trace', 'problems'],
+  dependencies: ['storage', 'raft', 'auth', 'consumers', 'trials', 'fairness', 'schemas', 'seams', 'write-checks', 'writes', 'trace', 'problems'],
 })

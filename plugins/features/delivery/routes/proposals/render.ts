@@ -1,4 +1,4 @@
-import type { FastifyReply, FastifyRequest } from 'fastify'
+import type { FastifyRequest } from 'fastify'
 import type { Static } from 'typebox'
 import { commitOf } from '../../../../../model/commit.ts'
 import { jsonWith } from '../../../../../model/json/raw-json.ts'
@@ -8,14 +8,15 @@ import {
 import type { Stage } from '../../../../../model/rollout-record.ts'
 import { picksOf } from '../../../../../model/trial.ts'
 import { Slices } from '../../../../../lib/pacing/slices.ts'
-import { referenceTo } from '../../../../http/references.ts'
+import type { submitted } from '../../../../api/submission.ts'
+import type { SubmissionResult } from '../../../../seams/plans.ts'
 import { pauseCauseOf } from '../../../../../model/rollout/causes.ts'
 import { timesStoreMs } from '../../../../../model/rollout/decide.ts'
 import { expiryOf } from '../../proposals/keeper.ts'
 import { Permitted } from '../../proposals/permitted.ts'
 import type { Submitted } from '../../proposals/submit.ts'
 import { stagedChanges } from '../../proposals/stages.ts'
-import type { proposal, submitted } from './schemas.ts'
+import type { proposal } from './schemas.ts'
 
 type Shown = Static<typeof proposal>
 
@@ -61,7 +62,7 @@ export function renderProposal (request: FastifyRequest, record: ProposalRecord)
   })
 }
 
-export function renderStaging (
+function renderStaging (
   { rollout, forecast }: Submitted, unstoredMs = 0
 ): Pick<Static<typeof submitted>, 'stages' | 'unstaged' | 'forecast'> {
   if (rollout === undefined) return {}
@@ -87,11 +88,9 @@ function secondsLeftOf ({ state, seconds, bakedMs }: Stage, unstoredMs: number):
   return Math.max(0, Math.ceil(seconds - (bakedMs + (state === 'baking' ? unstoredMs : 0)) / 1000))
 }
 
-/** Sets the status 202 and the location, and returns the body. */
-export function acceptSubmission (reply: FastifyReply, stored: Submitted): Static<typeof submitted> {
-  const { id, needsApproval, existing } = stored
-  reply.code(202).header('location', referenceTo(`/${needsApproval ? 'proposals' : 'rollouts'}/${id}`, reply.request.url))
-  return { id: id!, needsApproval, ...existing && { existing }, ...renderStaging(stored) }
+export function renderSubmitted (stored: Submitted): SubmissionResult {
+  const { id, needsApproval, existing, skippedChecks } = stored
+  return { id, needsApproval, existing, staging: renderStaging(stored), skippedChecks }
 }
 
 export function renderEvent (

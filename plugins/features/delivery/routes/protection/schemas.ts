@@ -2,7 +2,8 @@ import { Type } from '../../../../../lib/schema-type.ts'
 import { guardLimits } from '../../../../../model/protection.ts'
 import { collectionNameLimits } from '../../../../http/limits.ts'
 import { attribution } from '../../../../http/route-schemas.ts'
-import { reason, stageRequests } from '../proposals/schemas.ts'
+import { stageRequests } from '../../../../api/submission.ts'
+import { reason } from '../proposals/schemas.ts'
 
 const tenant = Type.String({ description: 'Name of the tenant. The entry also applies to its descendants.' })
 
