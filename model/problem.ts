@@ -8,7 +8,7 @@ export interface OperationPlace {
 }
 
 /**
- * Error codes and their parameters. `app/errors.ts` defines the status and text for each code, and the compiler checks
+ * Error codes and their parameters. `app/errors.ts` collects the status and text of each code, and the compiler checks
  * that no code is missing there.
  */
 export interface Problems {

@@ -1,6 +1,6 @@
-import type { ErrorTable } from '../plugins/http/problems/render.ts'
-import { stagesText } from '../model/stage-notation.ts'
-import { quoted, sentence } from './error-words.ts'
+import type { ErrorTable } from '../../http/problems/render.ts'
+import { stagesText } from '../../../model/stage-notation.ts'
+import { quoted, sentence } from '../../http/problems/words.ts'
 
 const howToInsist = 'In an emergency, give a reason with --emergency, or in the header Changewell-Emergency.'
 
@@ -11,8 +11,7 @@ function howToEnd (id: number, state: string): string {
   return `Run \`changewell ${command} ${id}\`, then retry.`
 }
 
-/** The part of `errors` that concerns proposals, rollouts and protection. */
-export const proposalErrors = {
+export const deliveryErrors = {
   PROPOSAL_NOT_FOUND: {
     status: 404,
     title: 'Proposal not found',

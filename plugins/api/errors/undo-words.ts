@@ -1,7 +1,7 @@
 /* The advice in the errors of an undo. The command line adds the commands. */
-import { describeNewState, type UndoAdvice } from '../model/plan-note.ts'
-import type { Problems } from '../model/problem.ts'
-import { quoted } from './error-words.ts'
+import { describeNewState, type UndoAdvice } from '../../../model/plan-note.ts'
+import type { Problems } from '../../../model/problem.ts'
+import { quoted } from '../../http/problems/words.ts'
 
 export function undoRefusalAdvice ({ newState, parts, ancestor }: UndoAdvice, mayPropose: boolean): string {
   const sentences = newState === undefined ? [] : [describeNewState(newState), 'It therefore needs a second person.']
