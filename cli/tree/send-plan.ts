@@ -9,7 +9,7 @@ import { isRejection, RejectedError, type StreamCall } from '../api/call.ts'
 import { explainMissingRings, explainOldNode, lacksChangeType, lacksReverts, oldNodeTexts } from '../api/old-node.ts'
 import { subjectOf } from './describe-plan.ts'
 import { requestText, type PlannedChange } from './plan.ts'
-import type { Folder } from './read-folder.ts'
+import type { Folder } from './folder/read-folder.ts'
 import { singleFileAdvice } from './write-limit.ts'
 import { postWrite, type SubmitOptions } from '../api/post-write.ts'
 

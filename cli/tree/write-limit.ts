@@ -4,7 +4,7 @@ import { importBytesMax, importChangesMax } from '../../model/import-limits.ts'
 import { parentOf } from '../../model/names.ts'
 import { shellWord } from '../../lib/shell-word.ts'
 import { requestText, type PlannedChange } from './plan.ts'
-import type { Folder } from './read-folder.ts'
+import type { Folder } from './folder/read-folder.ts'
 
 interface Size {
   changes: number

@@ -7,6 +7,7 @@ export default [
   '{app,console,discovery,lib,model,presentation,tools}',
   'cli/{api,certificates,failures,files,options,processes,sealing,terminal,transfer,transfer/other-systems,tree}',
   'cli/commands/{access,agent,backup,cluster,copy,data,data/notices,locks,node,node/demo,rollouts,schema,secrets}',
+  'cli/tree/{export,folder,git,spring}',
   'clients/{node,node/src,node/src/disk}',
   'console/{api,manual,pages,parts,parts/flag,parts/sso,parts/text}',
   'console/pages/{access,changes,collection,compare,operations,proposal,service}',

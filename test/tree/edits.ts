@@ -1,5 +1,5 @@
 /* Files as people write them, and random changes of their values. */
-import { membersOf } from '../../cli/tree/old-file.ts'
+import { membersOf } from '../../cli/tree/export/old-file.ts'
 import { editFile } from '../../formats/config/edit/edit.ts'
 import type { Format } from '../../formats/config/parse/format.ts'
 import { jsonOf, treeOf, type Members, type Tree } from '../../formats/config/parse/tree.ts'

@@ -1,5 +1,5 @@
 import t, { test } from 'tap'
-import { readFolder, type LayoutOptions } from '../../cli/tree/read-folder.ts'
+import { readFolder, type LayoutOptions } from '../../cli/tree/folder/read-folder.ts'
 import { parseCondition } from '../../formats/config/parse/spring-profiles.ts'
 import { commandsOf } from '../app/command.ts'
 import { containing, matches } from '../support/matches.ts'

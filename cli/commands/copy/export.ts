@@ -23,7 +23,7 @@ import { momentOption } from '../../options/moment.ts'
 import { withProgress } from '../../terminal/progress.ts'
 import { mayInherit, warnOfOmittedInheritance } from '../../api/omitted-inheritance.ts'
 import { readTree, type Collection, type Tree } from '../../tree/tree.ts'
-import { writeFolder } from '../../tree/write-folder.ts'
+import { writeFolder } from '../../tree/export/write-folder.ts'
 import { Opener, unsealOption, warnIfPublic, type UnsealOptions } from '../../sealing/opener.ts'
 import { warnOfWaitingChanges } from './waiting-warning.ts'
 

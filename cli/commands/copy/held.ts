@@ -9,7 +9,7 @@ import { nullIfRefused, type Call } from '../../api/call.ts'
 import { keyPath } from '../../api/paths.ts'
 import { changesText, heldLines, listedHeld, subjectOf } from '../../tree/describe-plan.ts'
 import { keyOf } from '../../../formats/mark/item.ts'
-import { containersOf } from '../../tree/items.ts'
+import { containersOf } from '../../tree/git/items.ts'
 import { isConflict, type HeldChange, type PlannedChange } from '../../tree/plan.ts'
 
 /** Adds the last write to the changes of keys that a plan lists. */

@@ -6,10 +6,10 @@ import { markLimits, splitContent, type MarkChange, type MarkName } from '../../
 import { nullIfRefused, RejectedError, type Call } from '../../api/call.ts'
 import { explainOldNode } from '../../api/old-node.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
-import type { Checkout } from '../../tree/checkout.ts'
-import { orderOf, shortId, skipsCommits, withCheckout } from '../../tree/commit-order.ts'
-import { decodeState, markPath, readMark, type StoredMark } from '../../tree/mark.ts'
-import type { MergeState } from '../../tree/merge.ts'
+import type { Checkout } from '../../tree/git/checkout.ts'
+import { orderOf, shortId, skipsCommits, withCheckout } from '../../tree/git/commit-order.ts'
+import { decodeState, markPath, readMark, type StoredMark } from '../../tree/git/mark.ts'
+import type { MergeState } from '../../tree/git/merge.ts'
 
 export interface MarkOptions {
   git?: true

@@ -5,9 +5,9 @@ import type { ProposalSummary, RolloutPage } from '../../../presentation/respons
 import { callOf, isRejection, nullIfRefused, type StreamCall } from '../../api/call.ts'
 import { keyPath } from '../../api/paths.ts'
 import { readJson } from '../../api/raw-json.ts'
-import type { Abort } from '../../tree/decisions.ts'
-import type { Merge } from '../../tree/merge.ts'
-import { findTakenBack, type TakenBackWrite } from '../../tree/taken-back.ts'
+import type { Abort } from '../../tree/git/decisions.ts'
+import type { Merge } from '../../tree/git/merge.ts'
+import { findTakenBack, type TakenBackWrite } from '../../tree/git/taken-back.ts'
 import { readChangesOf, resultOf } from './pending.ts'
 
 /** Each earlier value needs a request. */

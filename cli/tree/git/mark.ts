@@ -1,10 +1,10 @@
 /* Reads the mark of a tenant. See docs/internals/marks.md. */
 import { gunzipSync } from 'node:zlib'
-import { parseState, type MarkState } from '../../formats/mark/state.ts'
-import { ExplainedError } from '../../lib/explained-error.ts'
-import type { MarkName } from '../../model/mark.ts'
-import type { Call } from '../api/call.ts'
-import { tenantPath } from '../api/paths.ts'
+import { parseState, type MarkState } from '../../../formats/mark/state.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import type { MarkName } from '../../../model/mark.ts'
+import type { Call } from '../../api/call.ts'
+import { tenantPath } from '../../api/paths.ts'
 
 export interface StoredMark {
   kind: MarkName['kind']

@@ -1,11 +1,11 @@
 /* Finds the earlier writes that an abort or an undo has taken back. */
-import { itemOf, type ItemName } from '../../formats/mark/item.ts'
-import { isTakenBack, type MarkEntry } from '../../formats/mark/state.ts'
-import { groupBy } from '../../lib/group-by.ts'
-import { isWithin } from '../../model/names.ts'
+import { itemOf, type ItemName } from '../../../formats/mark/item.ts'
+import { isTakenBack, type MarkEntry } from '../../../formats/mark/state.ts'
+import { groupBy } from '../../../lib/group-by.ts'
+import { isWithin } from '../../../model/names.ts'
 import { hashIn, revisionIn } from './items.ts'
-import type { Folder } from './read-folder.ts'
-import type { Tree } from './tree.ts'
+import type { Folder } from '../folder/read-folder.ts'
+import type { Tree } from '../tree.ts'
 import { unitsOf } from './units.ts'
 
 /** A write of a job. */

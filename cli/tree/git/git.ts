@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, lstatSync, realpathSync } from 'node:fs'
 import { basename, delimiter, dirname, join, resolve, sep } from 'node:path'
-import { environmentWith } from '../../app/config.ts'
-import { escapeLine } from '../../lib/escape-controls.ts'
-import { ExplainedError } from '../../lib/explained-error.ts'
+import { environmentWith } from '../../../app/config.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
 
 export interface GitResult {
   status: number | null

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { isSealed } from '../../model/sealed/format.ts'
+import { isSealed } from '../../../model/sealed/format.ts'
 
 /** Returns true for a list, and for an object that is not a sealed value. */
 export function hasFields (json: Buffer | undefined): json is Buffer {

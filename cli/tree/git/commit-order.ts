@@ -1,6 +1,6 @@
 /* Decides whether a checkout is newer than the commits that a tenant has got. */
 import { hash } from 'node:crypto'
-import type { AppliedCommit } from '../../formats/mark/state.ts'
+import type { AppliedCommit } from '../../../formats/mark/state.ts'
 import { ancestorsMax, hasHistory, isAncestor, type Checkout } from './checkout.ts'
 
 export interface Order {

@@ -1,5 +1,5 @@
-import { parentOf } from '../../model/names.ts'
-import { Tree } from './tree.ts'
+import { parentOf } from '../../../model/names.ts'
+import { Tree } from '../tree.ts'
 
 /** The child tenants and the collections of one tenant that a folder leaves to others. */
 export interface UnmanagedNames {

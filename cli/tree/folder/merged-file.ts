@@ -1,11 +1,11 @@
 /* The file of a merged collection has nested fields. The cluster has one key for each of them. */
-import { escapeLine } from '../../lib/escape-controls.ts'
-import { ExplainedError } from '../../lib/explained-error.ts'
-import { namesOfKey, nest } from '../../formats/config/parse/dotted-keys.ts'
-import { jsonOf, treeOf, type Tree } from '../../formats/config/parse/tree.ts'
-import { flattenMembers } from '../files/flatten-members.ts'
-import { formatOf } from '../files/format.ts'
-import type { CollectionSource } from './source-file.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { namesOfKey, nest } from '../../../formats/config/parse/dotted-keys.ts'
+import { jsonOf, treeOf, type Tree } from '../../../formats/config/parse/tree.ts'
+import { flattenMembers } from '../../files/flatten-members.ts'
+import { formatOf } from '../../files/format.ts'
+import type { CollectionSource } from '../source-file.ts'
 
 type Members = Map<string, Buffer>
 

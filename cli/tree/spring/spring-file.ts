@@ -1,10 +1,10 @@
-import { escapeLine } from '../../lib/escape-controls.ts'
-import { ExplainedError } from '../../lib/explained-error.ts'
-import { fitsMemory } from '../../formats/config/parse/memory.ts'
-import { parseCondition, profilesIn, type Condition } from '../../formats/config/parse/spring-profiles.ts'
-import { jsonOf, treeOf, type Members, type Tree } from '../../formats/config/parse/tree.ts'
-import { memoryBytes } from '../files/available-memory.ts'
-import { SourceFile } from './source-file.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { fitsMemory } from '../../../formats/config/parse/memory.ts'
+import { parseCondition, profilesIn, type Condition } from '../../../formats/config/parse/spring-profiles.ts'
+import { jsonOf, treeOf, type Members, type Tree } from '../../../formats/config/parse/tree.ts'
+import { memoryBytes } from '../../files/available-memory.ts'
+import { SourceFile } from '../source-file.ts'
 
 /** A document of a YAML or .properties file of Spring Boot. */
 export interface SpringDocument {

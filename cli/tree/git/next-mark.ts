@@ -1,12 +1,12 @@
 /* Computes the content of a mark after a job. See docs/internals/marks.md. */
-import { itemOf, keyOf } from '../../formats/mark/item.ts'
-import { isTakenBack, type MarkEntry, type Waiting } from '../../formats/mark/state.ts'
-import { isWithin } from '../../model/names.ts'
-import { hideSecrets } from '../terminal/hide-secrets.ts'
+import { itemOf, keyOf } from '../../../formats/mark/item.ts'
+import { isTakenBack, type MarkEntry, type Waiting } from '../../../formats/mark/state.ts'
+import { isWithin } from '../../../model/names.ts'
+import { hideSecrets } from '../../terminal/hide-secrets.ts'
 import { changedFields, hasFields } from './changed-fields.ts'
 import { contentIn, hashIn, itemsOf } from './items.ts'
 import type { Merge, MergeState } from './merge.ts'
-import { deferredChangesOf, type Plan, type PlannedChange } from './plan.ts'
+import { deferredChangesOf, type Plan, type PlannedChange } from '../plan.ts'
 import { writeIdOf } from './taken-back.ts'
 
 /** After a write of more fields is undone, each new value of the key is a conflict. */

@@ -1,17 +1,17 @@
 /* Compares a folder and a cluster with their mark, to find the side that has changed an item. */
-import { keyOf, type ItemName } from '../../formats/mark/item.ts'
-import { isTakenBack, type MarkEntry, type MarkState } from '../../formats/mark/state.ts'
-import { isWithin } from '../../model/names.ts'
-import { nameOf } from '../api/item.ts'
+import { keyOf, type ItemName } from '../../../formats/mark/item.ts'
+import { isTakenBack, type MarkEntry, type MarkState } from '../../../formats/mark/state.ts'
+import { isWithin } from '../../../model/names.ts'
+import { nameOf } from '../../api/item.ts'
 import { changedFields, hasFields } from './changed-fields.ts'
 import { decideTakenBack, type Abort, type Decision } from './decisions.ts'
-import { subjectOf } from './describe-plan.ts'
+import { subjectOf } from '../describe-plan.ts'
 import { containersOf, contentIn, hashIn, revisionIn } from './items.ts'
-import type { HeldChange, PlannedChange } from './plan.ts'
+import type { HeldChange, PlannedChange } from '../plan.ts'
 import { prerequisitesOf } from './prerequisites.ts'
-import type { Folder } from './read-folder.ts'
+import type { Folder } from '../folder/read-folder.ts'
 import type { TakenBackWrite } from './taken-back.ts'
-import type { Tree } from './tree.ts'
+import type { Tree } from '../tree.ts'
 
 export type MergeState = Omit<MarkState, 'commits'>
 

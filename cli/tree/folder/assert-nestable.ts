@@ -1,9 +1,9 @@
-import { shortList } from '../../lib/amounts.ts'
-import { escapeLine } from '../../lib/escape-controls.ts'
-import { ExplainedError } from '../../lib/explained-error.ts'
-import { keyOfNames, namesOfKey } from '../../formats/config/parse/dotted-keys.ts'
-import { nameOf } from '../api/item.ts'
-import type { Plan } from './plan.ts'
+import { shortList } from '../../../lib/amounts.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { keyOfNames, namesOfKey } from '../../../formats/config/parse/dotted-keys.ts'
+import { nameOf } from '../../api/item.ts'
+import type { Plan } from '../plan.ts'
 import type { Folder } from './read-folder.ts'
 
 /**

@@ -1,9 +1,9 @@
-import { keyOf } from '../../formats/mark/item.ts'
-import { groupBy } from '../../lib/group-by.ts'
-import { isWithin } from '../../model/names.ts'
+import { keyOf } from '../../../formats/mark/item.ts'
+import { groupBy } from '../../../lib/group-by.ts'
+import { isWithin } from '../../../model/names.ts'
 import { containersOf, contentIn } from './items.ts'
-import type { PlannedChange } from './plan.ts'
-import type { Tree } from './tree.ts'
+import type { PlannedChange } from '../plan.ts'
+import type { Tree } from '../tree.ts'
 
 /**
  * Returns the candidates without which some changes would give a tenant a value that no commit gives it, or would fail:

@@ -1,6 +1,6 @@
 /* Decides what a job does with a write that was taken back. See docs/reference/git-jobs.md. */
-import type { ItemName } from '../../formats/mark/item.ts'
-import { isWithin } from '../../model/names.ts'
+import type { ItemName } from '../../../formats/mark/item.ts'
+import { isWithin } from '../../../model/names.ts'
 import type { LostItem, TakenBackWrite } from './taken-back.ts'
 
 export interface Abort {

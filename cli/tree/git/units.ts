@@ -1,9 +1,9 @@
 /* A unit is a set of changes that a job writes together or not at all. See docs/decisions/0192. */
-import type { ItemName } from '../../formats/mark/item.ts'
-import { groupBy } from '../../lib/group-by.ts'
-import { parentOf } from '../../model/names.ts'
+import type { ItemName } from '../../../formats/mark/item.ts'
+import { groupBy } from '../../../lib/group-by.ts'
+import { parentOf } from '../../../model/names.ts'
 import { containersOf } from './items.ts'
-import type { Tree } from './tree.ts'
+import type { Tree } from '../tree.ts'
 
 /**
  * Divides items into units. A unit has all items of a tenant. It also has those of each descendant that inherits one of

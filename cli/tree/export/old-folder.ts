@@ -1,13 +1,13 @@
 import { realpath, stat } from 'node:fs/promises'
 import { basename, dirname, join, relative, sep } from 'node:path'
-import { ExplainedError } from '../../lib/explained-error.ts'
-import { isTextFile } from '../../formats/config/file-names.ts'
-import { parentOf } from '../../model/names.ts'
-import { listFolder } from '../files/list-folder.ts'
-import { nameOfStem, stemOfFile, tenantStem } from './file-names.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { isTextFile } from '../../../formats/config/file-names.ts'
+import { parentOf } from '../../../model/names.ts'
+import { listFolder } from '../../files/list-folder.ts'
+import { nameOfStem, stemOfFile, tenantStem } from '../file-names.ts'
 import { OldFile } from './old-file.ts'
-import { SourceFile } from './source-file.ts'
-import { emptySettings, intendedTenant, parseSettings, type TenantSettings } from './tenant-file.ts'
+import { SourceFile } from '../source-file.ts'
+import { emptySettings, intendedTenant, parseSettings, type TenantSettings } from '../folder/tenant-file.ts'
 
 /** The folder of a tenant before an export. */
 export interface OldTenant {

@@ -1,12 +1,12 @@
 /* Asks Git which commit a folder has. Works in a shallow clone. */
 import { realpathSync } from 'node:fs'
 import { join, sep } from 'node:path'
-import { shortList } from '../../lib/amounts.ts'
-import { escapeLine } from '../../lib/escape-controls.ts'
-import { isCommitUrl } from '../../model/commit.ts'
-import { validateMessage } from '../../model/names.ts'
+import { shortList } from '../../../lib/amounts.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
+import { isCommitUrl } from '../../../model/commit.ts'
+import { validateMessage } from '../../../model/names.ts'
 import { gitFailure, runGit } from './git.ts'
-import type { Folder } from './read-folder.ts'
+import type { Folder } from '../folder/read-folder.ts'
 
 export interface Checkout {
   path: string

@@ -1,6 +1,6 @@
 import { basename, dirname } from 'node:path'
-import { ExplainedError } from '../../lib/explained-error.ts'
-import { gitFailure, isInWorkTree, runGit } from './git.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { gitFailure, isInWorkTree, runGit } from '../git/git.ts'
 
 const fact = 'Git cannot show which files are committed.'
 

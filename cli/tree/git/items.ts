@@ -1,7 +1,7 @@
 /* Finds the items of a tree. A change affects one item. */
-import { hashOf, present, type ItemName } from '../../formats/mark/item.ts'
-import { isTemporary } from '../terminal/expiry.ts'
-import type { Tree } from './tree.ts'
+import { hashOf, present, type ItemName } from '../../../formats/mark/item.ts'
+import { isTemporary } from '../../terminal/expiry.ts'
+import type { Tree } from '../tree.ts'
 
 /** Returns the permanent content of an item as JSON, or undefined if the tree lacks it. */
 export function contentIn (tree: Tree, { tenant, collection, key, pattern, shared }: ItemName): Buffer | undefined {

@@ -1,14 +1,14 @@
 import { basename, join } from 'node:path'
-import { groupBy } from '../../lib/group-by.ts'
-import { parentOf } from '../../model/names.ts'
-import { nameOf as nameOfItem } from '../api/item.ts'
-import { isTemporary } from '../terminal/expiry.ts'
-import { nameOfStem, stemOfFile, stemsOf, tenantStem } from './file-names.ts'
-import { fieldsOfKeys, keysOfFields } from './merged-file.ts'
+import { groupBy } from '../../../lib/group-by.ts'
+import { parentOf } from '../../../model/names.ts'
+import { nameOf as nameOfItem } from '../../api/item.ts'
+import { isTemporary } from '../../terminal/expiry.ts'
+import { nameOfStem, stemOfFile, stemsOf, tenantStem } from '../file-names.ts'
+import { fieldsOfKeys, keysOfFields } from '../folder/merged-file.ts'
 import type { Members, OldFile } from './old-file.ts'
 import { isMergedIn, type OldTenant } from './old-folder.ts'
-import { emptySettings, renderSettings, type TenantSettings } from './tenant-file.ts'
-import type { Collection, Collections, Tree } from './tree.ts'
+import { emptySettings, renderSettings, type TenantSettings } from '../folder/tenant-file.ts'
+import type { Collection, Collections, Tree } from '../tree.ts'
 
 export interface WantedFile {
   /** The path without the extension. */

@@ -1,13 +1,13 @@
 /* Reads a repository of Spring Cloud Config, with the precedence that Spring Boot gives to its files. */
 import { basename, extname } from 'node:path'
-import { shortList } from '../../lib/amounts.ts'
-import { escapeLine } from '../../lib/escape-controls.ts'
-import { ExplainedError } from '../../lib/explained-error.ts'
-import { keysMax } from '../files/available-memory.ts'
-import { printWarning } from '../terminal/print-warning.ts'
-import { stemOfFile } from './file-names.ts'
-import type { PlannedChange } from './plan.ts'
-import type { CollectionSource } from './source-file.ts'
+import { shortList } from '../../../lib/amounts.ts'
+import { escapeLine } from '../../../lib/escape-controls.ts'
+import { ExplainedError } from '../../../lib/explained-error.ts'
+import { keysMax } from '../../files/available-memory.ts'
+import { printWarning } from '../../terminal/print-warning.ts'
+import { stemOfFile } from '../file-names.ts'
+import type { PlannedChange } from '../plan.ts'
+import type { CollectionSource } from '../source-file.ts'
 import {
   haveSameWords, isCanonical, readSpringFile, relaxedName, type Property, type SpringDocument,
 } from './spring-file.ts'
