@@ -25,7 +25,9 @@ const forCommands = cli('transfer', 'tree', 'sealing', 'writes', 'files', 'optio
  * exactly. `type` allows only `import type`, which loads no code.
  */
 const layers = {
-  'app/main.ts': cli('commands', 'options', 'failures', 'terminal'),
+  'app/main.ts': ['cli/main.ts'],
+  'cli/main.ts': cli('commands', 'options', 'failures', 'terminal'),
+  'cli/commands/index.ts': ['cli/commands/'],
   'cli/commands/node/': [...forCommands, ...server],
   'cli/commands/backup/': [...forCommands, ...server],
   'cli/commands/': forCommands,
@@ -113,9 +115,10 @@ function adviceFor (file, imported) {
   return needsSeam ? 'Call the feature through plugins/seams.' : 'Move the shared code to a lower layer.'
 }
 
-/** The commands are the files that `app/main.ts` registers. */
+const commandList = 'cli/commands/index.ts'
+
 function isCommand (file) {
-  return file.startsWith('cli/commands/') && importsOf('app/main.ts').includes(file)
+  return file.startsWith('cli/commands/') && importsOf(commandList).includes(file)
 }
 
 /** Returns the folder of a group of commands, such as `cli/commands/data/`, or undefined. */
@@ -196,7 +199,7 @@ export default {
       const imported = posix.join(file, '..', name)
       if (!isAllowed(layer, imported, isType)) return `${layer} must not import ${imported}. ${adviceFor(file, imported)}`
       const isForeign = isCommand(imported) || (groupOf(imported) !== undefined && groupOf(imported) !== groupOf(file))
-      if (isForeign && file !== 'app/main.ts') return `A command must not import ${imported}. Move the shared code to a lower layer.`
+      if (isForeign && file !== commandList) return `A command must not import ${imported}. Move the shared code to a lower layer.`
       return cycleFaultOf(file, imported)
     }
     function check ({ source, importKind }) {

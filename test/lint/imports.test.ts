@@ -86,7 +86,8 @@ test('accepts imports in both directions between a folder and its subfolder', as
   t.strictSame(await faultsOf('plugins/raft/runtime/new.ts', "import '../node-options.ts'"), [])
 })
 
-test('accepts that the entry of the command imports the command line', async (t) => {
-  t.strictSame(await faultsOf('app/main.ts', "import '../cli/commands/data/put.ts'"), [])
+test('lets the entry of the command only start the command line', async (t) => {
+  t.strictSame(await faultsOf('app/main.ts', "import '../cli/main.ts'"), [])
+  t.match((await faultsOf('app/main.ts', "import '../cli/commands/data/put.ts'")).join(), /must not import/)
   t.strictSame(await faultsOf('cli/api/new.ts', "import '../../app/config.ts'"), [])
 })

@@ -18,7 +18,7 @@ function loadedWith (file: string): string[] {
 const serverOrNative = /^(plugins|storage|discovery)\/|^app\/server|^(fastify|rocksdb-native|@node-rs\/)/
 
 test('loads the server or a native module only for commands that open a data directory', async (t) => {
-  const commands = inputs['app/main.ts']!.imports.filter(({ kind }) => kind === 'dynamic-import').map(({ path }) => path)
+  const commands = inputs['cli/commands/index.ts']!.imports.filter(({ kind }) => kind === 'dynamic-import').map(({ path }) => path)
   t.ok(commands.length > 40)
   const heavy = ['app/main.ts', ...commands].filter((file) => loadedWith(file).some((path) => serverOrNative.test(path)))
   t.strictSame(heavy.map((path) => path.replace('cli/commands/', '')).sort(),
