@@ -1,4 +1,3 @@
-import type { AccessChange } from './access.ts'
 import { Problem } from './problem.ts'
 import { isTrialStage, type Rollout } from './rollout-record.ts'
 import type { Operation, CommandDraft, WriteDraft } from './types.ts'
@@ -14,83 +13,110 @@ export const firstClusterVersion = 1
 /** The highest version that this release can apply. */
 export const supportedClusterVersion = 6
 
-/** Returns the lowest cluster version at which all members can apply a command. */
+type DraftOf<Kind> = Extract<CommandDraft, { kind: Kind }>
+
+/**
+ * Returns the lowest cluster version at which all members can apply a command. It is the highest
+ * version that a part of the command needs, so each function below tests its newest fields first.
+ */
 function versionFor (draft: CommandDraft): number {
-  // Only `VersionRaiser` can raise the version, because it does not pass this check.
-  if (draft.kind === 'cluster-version') return draft.version
-  if (draft.kind === 'access' && ['auth-enable-permissive', 'auth-enforce'].includes(draft.change.action)) return 6
-  if (draft.kind === 'write' && draft.mark?.deletes === true) return 5
-  if (draft.kind === 'write' && describesClusterStep(draft)) return 5
-  if (draft.kind === 'write' && storesWithdrawal(draft)) return 5
-  if (draft.kind === 'guard' || (draft.kind === 'write' && concernsGuards(draft))) return 4
-  if (storesPeople(draft) || storesMark(draft)) return 4
-  if (draft.kind === 'proposal-erase') return 4
-  if (draft.kind === 'write' && draft.attribution?.review?.commit !== undefined) return 4
-  if (draft.kind === 'settings' && draft.expectedHash !== undefined) return 4
-  if (draft.kind === 'settings' && draft.settings.healthChecks?.some((check) => 'allowHttp' in check)) return 4
-  if (draft.kind === 'access' && draft.change.action === 'issuer-set' && 'userinfoKey' in draft.change.issuer.settings) return 3
-  if (describesCredential(draft) || 'expectedTokens' in draft) return 3
-  if (draft.kind === 'settings' && draft.settings.webhooks?.some((hook) => 'inherit' in hook)) return 3
-  if (draft.kind === 'settings' && (draft.settings.healthChecks ?? draft.settings.defaultStages)) return 3
-  if (draft.kind === 'access' && draft.change.action === 'token-expire') return 3
-  if (draft.kind === 'access' && grantsLaterRole(draft.change)) return 3
-  if (draft.kind === 'access' && 'recipient' in draft.change) return 3
-  if (draft.kind === 'access' || draft.kind === 'tokens-used') return 2
-  if (draft.kind === 'expiry' || draft.kind === 'lease-grant' || draft.kind === 'lease-revoke') return 2
-  if (draft.kind !== 'write') return 'author' in draft ? 2 : firstClusterVersion
-  if (draft.step !== undefined && usesVersion4('proposal' in draft.step ? draft.step.proposal : draft.step)) return 4
-  if (draft.expectedCollections !== undefined || draft.step !== undefined) return 3
-  const { skipsSchemas, then, else: otherwise = [] } = draft
+  const versionOfAuthor = 'attribution' in draft ? 3 : firstClusterVersion
+  return Math.max(versionOfAuthor, versionOfContent(draft))
+}
+
+function versionOfContent (draft: CommandDraft): number {
+  switch (draft.kind) {
+    case 'write':
+      return Math.max(versionOfWrite(draft), versionOfReview(draft), versionOfStep(draft))
+    case 'access':
+      return versionOfAccess(draft)
+    case 'settings':
+      return versionOfSettings(draft)
+    case 'cluster-version':
+      // Only `VersionRaiser` can raise the version, because it does not pass this check.
+      return draft.version
+    case 'guard':
+    case 'proposal-erase':
+      return 4
+    case 'lease-grant':
+      return hasAny(draft.lease, 'tokenId', 'actor') ? 3 : 2
+    case 'lease-revoke':
+    case 'expiry':
+    case 'tokens-used':
+      return 2
+    default:
+      return 'author' in draft ? 2 : firstClusterVersion
+  }
+}
+
+function versionOfWrite (draft: WriteDraft): number {
+  const { then, else: otherwise = [] } = draft
+  if (draft.mark?.deletes === true) return 5
+  if ('mark' in draft || hasAny(draft, 'repair', 'isBlind')) return 4
+  if (draft.expectedCollections !== undefined) return 3
   if (then.some(needsVersion3) || otherwise.some(needsVersion3)) return 3
-  return skipsSchemas === true || then.some(needsVersion2) || otherwise.some(needsVersion2) ? 2 : firstClusterVersion
-}
-
-function describesClusterStep ({ attribution }: WriteDraft): boolean {
-  return (attribution?.review?.skippedStages ?? attribution?.review?.automatic) !== undefined
-}
-
-function storesWithdrawal ({ step }: WriteDraft): boolean {
-  return step !== undefined && 'rollout' in step && step.rollout?.withdrawal !== undefined
-}
-
-function usesVersion4 ({ rollout }: { rollout?: Rollout }): boolean {
-  if (rollout === undefined) return false
-  return (rollout.watchSeconds ?? rollout.trial ?? rollout.retry) !== undefined || rollout.stages.some((stage) => (
-    isTrialStage(stage) || stage.source !== undefined))
-}
-
-function concernsGuards ({ repair, isBlind, attribution }: WriteDraft): boolean {
-  return (repair ?? isBlind ?? attribution?.review?.emergency ?? attribution?.review?.skippedBy) !== undefined
-}
-
-function storesMark (draft: CommandDraft): boolean {
-  return draft.kind === 'write' && ('mark' in draft || (draft.step !== undefined && 'content' in draft.step && 'mark' in draft.step.content))
-}
-
-function storesPeople (draft: CommandDraft): boolean {
-  if (draft.kind === 'access') return 'token' in draft.change && draft.change.token.people !== undefined
-  const step = draft.kind === 'write' ? draft.step : undefined
-  return step !== undefined && 'proposal' in step && step.proposal.author.people !== undefined
-}
-
-function grantsLaterRole (change: AccessChange): boolean {
-  const rights = 'token' in change ? change.token.rights : 'rule' in change ? change.rule.rights : {}
-  return 'propose' in rights || 'approve' in rights || 'audit' in rights
-}
-
-function describesCredential (draft: CommandDraft): boolean {
-  if (draft.kind === 'access') return 'token' in draft.change && draft.change.token.id !== undefined
-  if (draft.kind === 'lease-grant') return draft.lease.tokenId !== undefined || draft.lease.actor !== undefined
-  return 'attribution' in draft
+  if (then.some(needsVersion2) || otherwise.some(needsVersion2)) return 2
+  return draft.skipsSchemas === true ? 2 : firstClusterVersion
 }
 
 function needsVersion3 ({ keepPrevious, ring }: Operation): boolean {
   return keepPrevious === true || ring === true
 }
 
-function needsVersion2 ({ type, promotedFrom, ttlSeconds, lease, keepsExpiry }: Operation): boolean {
-  return type === 'collection-update' || promotedFrom !== undefined || ttlSeconds !== undefined ||
-    lease !== undefined || keepsExpiry !== undefined
+function needsVersion2 (operation: Operation): boolean {
+  if (operation.type === 'collection-update') return true
+  return hasAny(operation, 'promotedFrom', 'ttlSeconds', 'lease', 'keepsExpiry')
+}
+
+function versionOfReview ({ attribution }: WriteDraft): number {
+  const review = attribution?.review
+  if (review === undefined) return firstClusterVersion
+  if (hasAny(review, 'skippedStages', 'automatic')) return 5
+  return hasAny(review, 'emergency', 'skippedBy', 'commit') ? 4 : 3
+}
+
+/** A step creates or updates a proposal or a rollout. */
+function versionOfStep ({ step }: WriteDraft): number {
+  if (step === undefined) return firstClusterVersion
+  if (!('proposal' in step)) return versionOfRollout(step.rollout)
+  const needsVersion4 = step.proposal.author.people !== undefined || 'mark' in step.content
+  return Math.max(needsVersion4 ? 4 : 3, versionOfRollout(step.proposal.rollout))
+}
+
+function versionOfRollout (rollout: Rollout | undefined): number {
+  if (rollout === undefined) return 3
+  if (rollout.withdrawal !== undefined) return 5
+  if (hasAny(rollout, 'watchSeconds', 'trial', 'retry')) return 4
+  return rollout.stages.some((stage) => isTrialStage(stage) || stage.source !== undefined) ? 4 : 3
+}
+
+function versionOfAccess (draft: DraftOf<'access'>): number {
+  const { change } = draft
+  if (change.action === 'auth-enable-permissive' || change.action === 'auth-enforce') return 6
+  if ('token' in change && change.token.people !== undefined) return 4
+  if ('token' in change && change.token.id !== undefined) return 3
+  if ('token' in change && hasLaterRole(change.token.rights)) return 3
+  if ('rule' in change && hasLaterRole(change.rule.rights)) return 3
+  if ('issuer' in change && 'userinfoKey' in change.issuer.settings) return 3
+  if ('recipient' in change || change.action === 'token-expire') return 3
+  return 'expectedTokens' in draft ? 3 : 2
+}
+
+function hasLaterRole (rights: object): boolean {
+  return 'propose' in rights || 'approve' in rights || 'audit' in rights
+}
+
+function versionOfSettings (draft: DraftOf<'settings'>): number {
+  const { settings } = draft
+  if (draft.expectedHash !== undefined) return 4
+  if (settings.healthChecks?.some((check) => 'allowHttp' in check)) return 4
+  if (hasAny(settings, 'healthChecks', 'defaultStages')) return 3
+  if (settings.webhooks?.some((hook) => 'inherit' in hook)) return 3
+  return 'author' in draft ? 2 : firstClusterVersion
+}
+
+function hasAny<Fields> (fields: Fields, ...names: Array<keyof Fields>): boolean {
+  return names.some((name) => fields[name] !== undefined)
 }
 
 /** Returns the reason why a cluster with this version must not get the command, or null. */
