@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Listening } from '../../discovery/provider.ts'
 import { Problem } from '../../model/problem.ts'
@@ -16,9 +15,10 @@ import { checkMember } from './membership/check-member.ts'
 import { readJoinRecord } from './membership/join.ts'
 import { bestTransferee, transferLeadership } from './membership/leadership-transfer.ts'
 import { withNodeNames } from './membership/node-names-log.ts'
+import { OwnIdentity } from './membership/own-identity.ts'
 import { SecondClusterGuard } from './membership/second-cluster-guard.ts'
 import { VersionRaiser } from './membership/version-raiser.ts'
-import type { MemberReport, MemberView, OwnAddresses, RaftNodeOptions } from './node-options.ts'
+import type { MemberReport, MemberView, RaftNodeOptions } from './node-options.ts'
 import type { PeerClient } from './transport/peer-client.ts'
 import { PeerDispatcher } from './peer-api/dispatcher.ts'
 import { identify, type Identify } from './transport/identity.ts'
@@ -34,7 +34,7 @@ import { assertLogMatchesDatabase, replayLog } from './runtime/startup.ts'
 import type { LeaderTime } from './runtime/expiry-clock.ts'
 import type { Runtime } from './runtime/runtime.ts'
 import { openSnapshots, type Snapshots } from './snapshot-transfer/index.ts'
-import { hostOf, Transport, type Caller } from './transport/index.ts'
+import { hostOf, Transport } from './transport/index.ts'
 import { connectOf } from './transport/security.ts'
 
 /**
@@ -55,6 +55,7 @@ export class RaftNode implements Consensus {
   readonly clock: ClusterClock
   readonly slowWrites: SlowWrites
   readonly #options: RaftNodeOptions
+  readonly #self: OwnIdentity
   readonly #router: Router
   readonly #reads = new ReadPacer()
   readonly #transport: Transport
@@ -68,41 +69,36 @@ export class RaftNode implements Consensus {
   readonly #admission: Admission
   readonly #dispatcher: PeerDispatcher
   readonly #closing = new AbortController()
-  /** Distinguishes this process from another process with the same node id. */
-  readonly #instance = randomBytes(8).toString('hex')
-  #nodeId: NodeId
   #isStarted = false
-  /** Null until discovery has determined the addresses. */
-  #addresses: OwnAddresses | null = null
   /** Null while the node is joining. */
   #active: ActiveNode | null = null
 
   private constructor (
-    options: RaftNodeOptions, addressBook: AddressBook, snapshots: Snapshots, peerClient: PeerClient
+    options: RaftNodeOptions, self: OwnIdentity, addressBook: AddressBook, snapshots: Snapshots, peerClient: PeerClient
   ) {
     const { database, logger, security } = options
-    const nodeId = (): NodeId => this.#nodeId
+    const nodeId = (): NodeId => self.nodeId
     const noLeaderReason = (): string => this.noLeaderReason
     const addressOf = (id: NodeId): string | null => addressBook.addressOf(id)
     const clock = this.clock = new ClusterClock(options)
     this.#options = options
-    this.#nodeId = options.nodeId
+    this.#self = self
     this.#addressBook = addressBook
     this.#snapshots = snapshots
     this.#availability = new Availability({
       nodeId,
       peers: () => this.#transport.peers(),
       addressOf,
-      member: () => database.nodes.get(this.#nodeId),
+      member: () => database.nodes.get(self.nodeId),
     })
     this.#identify = (peerAddress, timeoutMs) => identify(peerClient, peerAddress, timeoutMs)
     this.#bootstrap = new ClusterBootstrap({
       ...options,
       peerClient,
       nodeId,
-      instance: this.#instance,
-      addresses: () => this.#addresses!,
-      renewNodeId: async () => { this.#nodeId = await options.renewNodeId() },
+      instance: self.instance,
+      addresses: () => self.addresses!,
+      renewNodeId: async () => { self.nodeId = await options.renewNodeId() },
       onWaiting: (reason) => this.#availability.waiting(reason),
       signal: this.#closing.signal,
     })
@@ -111,17 +107,17 @@ export class RaftNode implements Consensus {
     })
     this.#transport = new Transport({
       nodeId,
-      instance: this.#instance,
+      instance: self.instance,
       probeInstance: (id, address) => identify(peerClient, address, instanceProbeMs).then(
         (found) => found.id === id ? found.instance : null,
         ({ cause }: Error) => (cause as NodeJS.ErrnoException | undefined)?.code === 'ETIMEDOUT' ? 'silent' : null),
-      clusterId: () => this.#clusterId,
+      clusterId: () => self.clusterId,
       addressOf,
       clusterVersionMax: options.clusterVersionMax,
       checkPeer: (id, clusterVersionMax) => this.#availability.phase === 'duplicate'
         ? { code: 'not-ready', reason: this.#availability.inactiveReason! }
         : checkMember(database, id, clusterVersionMax),
-      advertisedAddress: () => this.#addresses?.peerAddress ?? null,
+      advertisedAddress: () => self.addresses?.peerAddress ?? null,
       onMessage: (message) => this.#dispatcher.receive(message),
       onUnreachable: (id) => {
         this.#active?.runtime.reportUnreachable(id)
@@ -148,8 +144,8 @@ export class RaftNode implements Consensus {
       transport: this.#transport, nodeId, leader: () => this.#active?.runtime.leader ?? null, noLeaderReason,
     })
     this.leaderQueries.handle('best-transferee', () => (
-      bestTransferee(this.#active!.runtime.status.members, database.nodes, this.#nodeId)))
-    this.leaderQueries.handle('members', (): MemberReport => ({ reportedBy: this.#nodeId, members: this.members }))
+      bestTransferee(this.#active!.runtime.status.members, database.nodes, self.nodeId)))
+    this.leaderQueries.handle('members', (): MemberReport => ({ reportedBy: self.nodeId, members: this.members }))
     this.leaderQueries.handle('end-drain', (id) => this.#active!.drains.end(id as NodeId))
     this.#admission = new Admission({
       identify: this.#identify,
@@ -188,7 +184,7 @@ export class RaftNode implements Consensus {
           throw new Problem('NOT_READY', { reason: this.#availability.inactiveReason! })
         }
         const { founder } = this.#bootstrap
-        return { id: this.#nodeId, clusterId: this.#clusterId, instance: this.#instance, ...founder && { founder } }
+        return { id: self.nodeId, clusterId: self.clusterId, instance: self.instance, ...founder && { founder } }
       },
       log: logger,
     })
@@ -203,20 +199,21 @@ export class RaftNode implements Consensus {
    */
   static async open (options: RaftNodeOptions): Promise<RaftNode> {
     const addressBook = new AddressBook(options.database)
-    const peerClient = { connect: connectOf(options.security), self: () => node.#self }
+    const self = new OwnIdentity(options, addressBook)
+    const peerClient = { connect: connectOf(options.security), self: () => self.caller }
     const snapshots = await openSnapshots({
       ...options,
       addressOf: (id) => addressBook.addressOf(id),
       caller: peerClient,
       onProgress: (event) => options.onSnapshot?.(event),
     })
-    const node: RaftNode = new RaftNode(options, addressBook, snapshots, peerClient)
+    const node = new RaftNode(options, self, addressBook, snapshots, peerClient)
     await node.#recover()
     return node
   }
 
   get nodeId (): NodeId {
-    return this.#nodeId
+    return this.#self.nodeId
   }
 
   get isLeader (): boolean {
@@ -256,7 +253,7 @@ export class RaftNode implements Consensus {
     const runtime = this.#active?.runtime
     const status = runtime?.status
     return {
-      nodeId: this.#nodeId,
+      nodeId: this.#self.nodeId,
       leader: runtime?.leader ?? null,
       term: status?.term ?? log.hardState.term,
       lastIndex: log.lastIndex,
@@ -305,7 +302,7 @@ export class RaftNode implements Consensus {
     const peers = new Map(this.#transport.peers().map((peer) => [peer.id, peer]))
     // The entry that removes this node may never arrive.
     const members = [...this.#options.database.nodes.values()]
-      .filter(({ id, state }) => state !== 'removed' && !(id === this.#nodeId && this.isRemoved))
+      .filter(({ id, state }) => state !== 'removed' && !(id === this.#self.nodeId && this.isRemoved))
     return members.map((node) => {
       // A new leader starts with 0 and does not know the index until the member responds.
       const matchIndex = status?.members.get(node.id)?.match || null
@@ -314,7 +311,7 @@ export class RaftNode implements Consensus {
         matchIndex,
         entriesBehind: matchIndex === null ? null : Math.max(0, status!.commit - matchIndex),
         peer: peers.get(node.id) ?? null,
-        clusterVersionMax: node.id === this.#nodeId
+        clusterVersionMax: node.id === this.#self.nodeId
           ? this.#options.clusterVersionMax
           : this.#transport.clusterVersionMaxOf(node.id),
       }
@@ -328,7 +325,7 @@ export class RaftNode implements Consensus {
   async reportMembers (): Promise<MemberReport> {
     const { members } = this
     const report = await this.leaderQueries.ask('members', null, reportTimeoutMs).catch(() => null) as MemberReport | null
-    if (report === null) return { reportedBy: this.#nodeId, members }
+    if (report === null) return { reportedBy: this.#self.nodeId, members }
     const known = new Map(report.members.map(({ id, matchIndex, entriesBehind, peer }) => (
       [id, { matchIndex, entriesBehind, peer }])))
     return { reportedBy: report.reportedBy, members: members.map((member) => ({ ...member, ...known.get(member.id) })) }
@@ -429,14 +426,14 @@ export class RaftNode implements Consensus {
   async transferLeadership (to: NodeId | null): Promise<boolean> {
     const { database } = this.#options
     const runtime = this.#active?.runtime
-    return runtime !== undefined && await transferLeadership({ runtime, database, nodeId: this.#nodeId, to })
+    return runtime !== undefined && await transferLeadership({ runtime, database, nodeId: this.#self.nodeId, to })
   }
 
   /** Waits until a node has its assigned role, or is removed. Resolves to false on timeout. */
   async waitForRole (id: NodeId, timeoutMs: number): Promise<boolean> {
     const hasRole = (): boolean => {
       // The entry that removes this node may never arrive. The members then report the removal in their handshakes.
-      if (id === this.#nodeId && this.isRemoved) return true
+      if (id === this.#self.nodeId && this.isRemoved) return true
       const node = this.#options.database.nodes.get(id)
       return node === undefined || node.state === node.role || node.state === 'removed'
     }
@@ -479,11 +476,11 @@ export class RaftNode implements Consensus {
     if (isNew && !await this.#bootstrap.formIfDecided()) return
     if (isNew) this.#secondCluster.onFormed()
     // Restored data has no Raft configuration, nor has the data of the first single-node builds.
-    if (database.clusterId !== null && database.configuration === null) await formCluster(log, this.#nodeId, null)
+    if (database.clusterId !== null && database.configuration === null) await formCluster(log, this.#self.nodeId, null)
     await this.#bootstrap.done()
     // Read the commit index first, because the runtime may commit more entries as soon as it starts.
     const { commit } = log.hardState
-    await replayLog({ nodeId: this.#nodeId, runtime: this.#activate(), database, log, logger, commit })
+    await replayLog({ nodeId: this.#self.nodeId, runtime: this.#activate(), database, log, logger, commit })
     await this.#secondCluster.recover()
   }
 
@@ -492,7 +489,7 @@ export class RaftNode implements Consensus {
     this.#active = new ActiveNode({
       ...this.#options,
       clock: this.clock,
-      nodeId: this.#nodeId,
+      nodeId: this.#self.nodeId,
       availability: this.#availability,
       addresses: this.#addressBook,
       identify: this.#identify,
@@ -516,14 +513,14 @@ export class RaftNode implements Consensus {
   }
 
   #peerIds (runtime: Runtime): Set<NodeId> {
-    return this.#addressBook.peers(runtime.configuration, this.#nodeId)
+    return this.#addressBook.peers(runtime.configuration, this.#self.nodeId)
   }
 
   #updatePeers (): void {
     if (this.#availability.phase === 'duplicate') return this.#transport.setPeers([])
     if (this.#isStarted) this.#transport.setPeers(this.#peerIds(this.#active!.runtime))
     if (this.isLeaving) this.#options.onRemoval?.('leaving')
-    if (this.#addressBook.isRemoved(this.#nodeId)) this.#leave('removed', 'this node was removed from the cluster')
+    if (this.#addressBook.isRemoved(this.#self.nodeId)) this.#leave('removed', 'this node was removed from the cluster')
   }
 
   /**
@@ -544,54 +541,39 @@ export class RaftNode implements Consensus {
     const { discovery, database, logger, security, clusterVersionMax } = this.#options
     const { signal } = this.#closing
     const { inactiveReason } = this.#availability
-    const members = this.#addressBook.peerAddresses(this.#nodeId)
-    this.#addresses = await discovery.advertise(
+    const members = this.#addressBook.peerAddresses(this.#self.nodeId)
+    this.#self.addresses = await discovery.advertise(
       { ...listening, members }, signal, (reason) => this.#availability.waiting(reason))
     if (inactiveReason !== null) this.#availability.waiting(inactiveReason)
-    const mismatch = security?.ownMismatch({ id: this.#nodeId, host: hostOf(this.#addresses.peerAddress) }) ?? null
+    const mismatch = security?.ownMismatch({ id: this.#self.nodeId, host: hostOf(this.#self.addresses.peerAddress) }) ?? null
     if (mismatch !== null) logger.warn({ reason: mismatch }, 'peers will reject the certificate of this node')
-    this.#publish()
+    this.#self.publish()
     if (this.#active === null) {
       this.#addressBook.joinResponse = await this.#bootstrap.formOrJoin()
       this.#activate()
     } else {
       // Reconnects to peers if the previous handshake did not contain the address of this node.
       this.#updatePeers()
-      const clusterId = this.#clusterId
+      const clusterId = this.#self.clusterId
       if (clusterId !== null) {
         void warnAboutOtherClusters({ clusterId, discovery, identify: this.#identify, logger, signal })
       }
     }
-    this.#publish()
+    this.#self.publish()
     const { runtime } = this.#active!
     const peers = (): Set<NodeId> => this.#peerIds(runtime)
     const queries = this.leaderQueries
     void new VersionRaiser({ database, runtime, queries, clusterVersionMax, peers, logger }).run(signal)
     await announceAddresses({
-      nodeId: this.#nodeId,
+      nodeId: this.#self.nodeId,
       nodeName: this.#options.nodeName,
       database,
-      addresses: this.#addresses,
+      addresses: this.#self.addresses,
       admit: (request) => this.#admission.admit({ ...request, clusterVersionMax }),
       isOver: () => this.#availability.phase === 'duplicate',
       log: logger,
       signal,
     })
-    this.#publish()
-  }
-
-  /** Publishes this node in discovery. Unchanged values are not published again. */
-  #publish (): void {
-    this.#options.discovery.publish({ nodeId: this.#nodeId, clusterId: this.#clusterId, ...this.#addresses! })
-  }
-
-  /** How this node identifies itself to peers. */
-  get #self (): Caller {
-    return { from: this.#nodeId, address: this.#addresses?.peerAddress ?? null }
-  }
-
-  /** Null until the node has formed or joined a cluster. */
-  get #clusterId (): string | null {
-    return this.#options.database.clusterId ?? this.#addressBook.joinResponse?.clusterId ?? null
+    this.#self.publish()
   }
 }
