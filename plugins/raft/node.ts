@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import type { Listening } from '../../discovery/provider.ts'
 import { Problem } from '../../model/problem.ts'
 import type { Outcome, CommandDraft, WriteDraft } from '../../model/types.ts'
@@ -14,6 +13,7 @@ import { ClusterBootstrap, formCluster } from './membership/bootstrap.ts'
 import { checkMember } from './membership/check-member.ts'
 import { readJoinRecord } from './membership/join.ts'
 import { bestTransferee, transferLeadership } from './membership/leadership-transfer.ts'
+import { MemberList, reportTimeoutMs } from './membership/member-list.ts'
 import { withNodeNames } from './membership/node-names-log.ts'
 import { OwnIdentity } from './membership/own-identity.ts'
 import { SecondClusterGuard } from './membership/second-cluster-guard.ts'
@@ -42,11 +42,6 @@ import { connectOf } from './transport/security.ts'
  */
 const instanceProbeMs = 1000
 
-/** Timeout for asking another node for a report. */
-const reportTimeoutMs = 1000
-
-const rolePollMs = 20
-
 /** A node of the cluster. Connects the runtime with its peers, snapshots and the member list. */
 export class RaftNode implements Consensus {
   /** Queries that only the leader can answer. */
@@ -66,6 +61,7 @@ export class RaftNode implements Consensus {
   readonly #secondCluster: SecondClusterGuard
   readonly #identify: Identify
   readonly #addressBook: AddressBook
+  readonly #members: MemberList
   readonly #admission: Admission
   readonly #dispatcher: PeerDispatcher
   readonly #closing = new AbortController()
@@ -85,7 +81,7 @@ export class RaftNode implements Consensus {
     this.#self = self
     this.#addressBook = addressBook
     this.#snapshots = snapshots
-    this.#availability = new Availability({
+    const availability = this.#availability = new Availability({
       nodeId,
       peers: () => this.#transport.peers(),
       addressOf,
@@ -105,7 +101,7 @@ export class RaftNode implements Consensus {
     this.#secondCluster = new SecondClusterGuard({
       ...options, onDetected: (reason, fix) => this.#leave('duplicate', reason, fix),
     })
-    this.#transport = new Transport({
+    const transport = this.#transport = new Transport({
       nodeId,
       instance: self.instance,
       probeInstance: (id, address) => identify(peerClient, address, instanceProbeMs).then(
@@ -140,13 +136,13 @@ export class RaftNode implements Consensus {
     this.slowWrites = new SlowWrites({ limitMs: options.slowWriteMs, nodeId, logger })
     const { receipts, slowWrites } = this
     this.#router = new Router({ ...options, clock, transport: this.#transport, receipts, slowWrites, noLeaderReason })
-    this.leaderQueries = new LeaderQueries({
+    const queries = this.leaderQueries = new LeaderQueries({
       transport: this.#transport, nodeId, leader: () => this.#active?.runtime.leader ?? null, noLeaderReason,
     })
-    this.leaderQueries.handle('best-transferee', () => (
+    queries.handle('best-transferee', () => (
       bestTransferee(this.#active!.runtime.status.members, database.nodes, self.nodeId)))
-    this.leaderQueries.handle('members', (): MemberReport => ({ reportedBy: self.nodeId, members: this.members }))
-    this.leaderQueries.handle('end-drain', (id) => this.#active!.drains.end(id as NodeId))
+    queries.handle('end-drain', (id) => this.#active!.drains.end(id as NodeId))
+    this.#members = new MemberList({ ...options, self, availability, transport, queries })
     this.#admission = new Admission({
       identify: this.#identify,
       nodeId,
@@ -298,37 +294,12 @@ export class RaftNode implements Consensus {
 
   /** The member list, with what this node knows about each member. */
   get members (): MemberView[] {
-    const status = this.#active?.runtime.status
-    const peers = new Map(this.#transport.peers().map((peer) => [peer.id, peer]))
-    // The entry that removes this node may never arrive.
-    const members = [...this.#options.database.nodes.values()]
-      .filter(({ id, state }) => state !== 'removed' && !(id === this.#self.nodeId && this.isRemoved))
-    return members.map((node) => {
-      // A new leader starts with 0 and does not know the index until the member responds.
-      const matchIndex = status?.members.get(node.id)?.match || null
-      return {
-        ...node,
-        matchIndex,
-        entriesBehind: matchIndex === null ? null : Math.max(0, status!.commit - matchIndex),
-        peer: peers.get(node.id) ?? null,
-        clusterVersionMax: node.id === this.#self.nodeId
-          ? this.#options.clusterVersionMax
-          : this.#transport.clusterVersionMaxOf(node.id),
-      }
-    })
+    return this.#members.views
   }
 
-  /**
-   * Returns the member list, with what the leader knows about each member. If the leader does not respond, returns what
-   * this node knows.
-   */
-  async reportMembers (): Promise<MemberReport> {
-    const { members } = this
-    const report = await this.leaderQueries.ask('members', null, reportTimeoutMs).catch(() => null) as MemberReport | null
-    if (report === null) return { reportedBy: this.#self.nodeId, members }
-    const known = new Map(report.members.map(({ id, matchIndex, entriesBehind, peer }) => (
-      [id, { matchIndex, entriesBehind, peer }])))
-    return { reportedBy: report.reportedBy, members: members.map((member) => ({ ...member, ...known.get(member.id) })) }
+  /** See `MemberList.report`. */
+  reportMembers (): Promise<MemberReport> {
+    return this.#members.report()
   }
 
   /** Calls a peer on a new connection. Rejects with PeerCallError if that fails. */
@@ -429,19 +400,9 @@ export class RaftNode implements Consensus {
     return runtime !== undefined && await transferLeadership({ runtime, database, nodeId: this.#self.nodeId, to })
   }
 
-  /** Waits until a node has its assigned role, or is removed. Resolves to false on timeout. */
-  async waitForRole (id: NodeId, timeoutMs: number): Promise<boolean> {
-    const hasRole = (): boolean => {
-      // The entry that removes this node may never arrive. The members then report the removal in their handshakes.
-      if (id === this.#self.nodeId && this.isRemoved) return true
-      const node = this.#options.database.nodes.get(id)
-      return node === undefined || node.state === node.role || node.state === 'removed'
-    }
-    const end = performance.now() + timeoutMs
-    while (!hasRole() && performance.now() < end && this.#availability.writeRefusal === null) {
-      await sleep(rolePollMs, undefined, { ref: false })
-    }
-    return hasRole()
+  /** See `MemberList.waitForRole`. */
+  waitForRole (id: NodeId, timeoutMs: number): Promise<boolean> {
+    return this.#members.waitForRole(id, timeoutMs)
   }
 
   /** Transfers leadership, finishes pending writes, and closes the node. */
