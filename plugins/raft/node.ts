@@ -10,18 +10,16 @@ import { Admission } from './membership/admission.ts'
 import { announceAddresses, warnAboutOtherClusters } from './membership/announcement.ts'
 import { Availability } from './membership/availability.ts'
 import { ClusterBootstrap, formCluster } from './membership/bootstrap.ts'
-import { checkMember } from './membership/check-member.ts'
 import { readJoinRecord } from './membership/join.ts'
 import { bestTransferee, transferLeadership } from './membership/leadership-transfer.ts'
 import { MemberList, reportTimeoutMs } from './membership/member-list.ts'
-import { withNodeNames } from './membership/node-names-log.ts'
 import { OwnIdentity } from './membership/own-identity.ts'
+import { PeerNetwork } from './membership/peer-network.ts'
 import { SecondClusterGuard } from './membership/second-cluster-guard.ts'
 import { VersionRaiser } from './membership/version-raiser.ts'
 import type { MemberReport, MemberView, RaftNodeOptions } from './node-options.ts'
 import type { PeerClient } from './transport/peer-client.ts'
 import { PeerDispatcher } from './peer-api/dispatcher.ts'
-import { identify, type Identify } from './transport/identity.ts'
 import { PeerListener } from './peer-api/listener.ts'
 import type { Consensus, ConsensusStatus, Origin } from './requests/consensus.ts'
 import { LeaderQueries } from './requests/leader-queries.ts'
@@ -34,13 +32,8 @@ import { assertLogMatchesDatabase, replayLog } from './runtime/startup.ts'
 import type { LeaderTime } from './runtime/expiry-clock.ts'
 import type { Runtime } from './runtime/runtime.ts'
 import { openSnapshots, type Snapshots } from './snapshot-transfer/index.ts'
-import { hostOf, Transport } from './transport/index.ts'
+import { hostOf } from './transport/index.ts'
 import { connectOf } from './transport/security.ts'
-
-/**
- * Timeout for probing whether another process uses this node id. This timeout is shorter than the handshake timeout.
- */
-const instanceProbeMs = 1000
 
 /** A node of the cluster. Connects the runtime with its peers, snapshots and the member list. */
 export class RaftNode implements Consensus {
@@ -53,26 +46,24 @@ export class RaftNode implements Consensus {
   readonly #self: OwnIdentity
   readonly #router: Router
   readonly #reads = new ReadPacer()
-  readonly #transport: Transport
+  readonly #network: PeerNetwork
   readonly #listener: PeerListener
   readonly #snapshots: Snapshots
   readonly #availability: Availability
   readonly #bootstrap: ClusterBootstrap
   readonly #secondCluster: SecondClusterGuard
-  readonly #identify: Identify
   readonly #addressBook: AddressBook
   readonly #members: MemberList
   readonly #admission: Admission
   readonly #dispatcher: PeerDispatcher
   readonly #closing = new AbortController()
-  #isStarted = false
   /** Null while the node is joining. */
   #active: ActiveNode | null = null
 
   private constructor (
     options: RaftNodeOptions, self: OwnIdentity, addressBook: AddressBook, snapshots: Snapshots, peerClient: PeerClient
   ) {
-    const { database, logger, security } = options
+    const { database, logger } = options
     const nodeId = (): NodeId => self.nodeId
     const noLeaderReason = (): string => this.noLeaderReason
     const addressOf = (id: NodeId): string | null => addressBook.addressOf(id)
@@ -83,11 +74,10 @@ export class RaftNode implements Consensus {
     this.#snapshots = snapshots
     const availability = this.#availability = new Availability({
       nodeId,
-      peers: () => this.#transport.peers(),
+      peers: () => this.#network.transport.peers(),
       addressOf,
       member: () => database.nodes.get(self.nodeId),
     })
-    this.#identify = (peerAddress, timeoutMs) => identify(peerClient, peerAddress, timeoutMs)
     this.#bootstrap = new ClusterBootstrap({
       ...options,
       peerClient,
@@ -95,93 +85,63 @@ export class RaftNode implements Consensus {
       instance: self.instance,
       addresses: () => self.addresses!,
       renewNodeId: async () => { self.nodeId = await options.renewNodeId() },
-      onWaiting: (reason) => this.#availability.waiting(reason),
+      onWaiting: (reason) => availability.waiting(reason),
       signal: this.#closing.signal,
     })
     this.#secondCluster = new SecondClusterGuard({
-      ...options, onDetected: (reason, fix) => this.#leave('duplicate', reason, fix),
+      ...options, onDetected: (reason, fix) => this.#network.leave('duplicate', reason, fix),
     })
-    const transport = this.#transport = new Transport({
-      nodeId,
-      instance: self.instance,
-      probeInstance: (id, address) => identify(peerClient, address, instanceProbeMs).then(
-        (found) => found.id === id ? found.instance : null,
-        ({ cause }: Error) => (cause as NodeJS.ErrnoException | undefined)?.code === 'ETIMEDOUT' ? 'silent' : null),
-      clusterId: () => self.clusterId,
-      addressOf,
-      clusterVersionMax: options.clusterVersionMax,
-      checkPeer: (id, clusterVersionMax) => this.#availability.phase === 'duplicate'
-        ? { code: 'not-ready', reason: this.#availability.inactiveReason! }
-        : checkMember(database, id, clusterVersionMax),
-      advertisedAddress: () => self.addresses?.peerAddress ?? null,
+    const network = this.#network = new PeerNetwork({ ...options, self, availability, addressBook, peerClient }, {
       onMessage: (message) => this.#dispatcher.receive(message),
-      onUnreachable: (id) => {
-        this.#active?.runtime.reportUnreachable(id)
-        this.#active?.runtime.reportSnapshot(id, false)
-      },
-      onAddress: (id, address) => addressBook.learn(id, address),
-      onClock: (id, time) => clock.observe(id, time),
-      onRejected: (_id, { code, reason }) => {
-        if (code === 'removed') this.#leave('removed', reason)
-        if (code === 'duplicate-instance') this.#leave('duplicate', reason)
-      },
-      onOtherCluster: (hello) => this.#secondCluster.onCall(hello),
       onRequest: (from, method, body) => this.#dispatcher.answer(from, method, body),
-      log: withNodeNames(logger, database),
-      bufferBytesMax: options.peerBufferBytesMax,
-      connect: peerClient.connect,
-      ...(security === null ? {} : { mismatch: (socket, claim) => security.mismatch(socket, claim) }),
+      onClock: (id, time) => clock.observe(id, time),
+      onOtherCluster: (hello) => this.#secondCluster.onCall(hello),
+      onLeft: (reason) => this.#router.failAll(reason),
     })
+    const { transport, identify } = network
     this.receipts = new ReceiptIssuer({ database, clock, retentionSeconds: options.receiptSeconds })
     this.slowWrites = new SlowWrites({ limitMs: options.slowWriteMs, nodeId, logger })
     const { receipts, slowWrites } = this
-    this.#router = new Router({ ...options, clock, transport: this.#transport, receipts, slowWrites, noLeaderReason })
+    this.#router = new Router({ ...options, clock, transport, receipts, slowWrites, noLeaderReason })
     const queries = this.leaderQueries = new LeaderQueries({
-      transport: this.#transport, nodeId, leader: () => this.#active?.runtime.leader ?? null, noLeaderReason,
+      transport, nodeId, leader: () => this.#active?.runtime.leader ?? null, noLeaderReason,
     })
     queries.handle('best-transferee', () => (
       bestTransferee(this.#active!.runtime.status.members, database.nodes, self.nodeId)))
     queries.handle('end-drain', (id) => this.#active!.drains.end(id as NodeId))
     this.#members = new MemberList({ ...options, self, availability, transport, queries })
     this.#admission = new Admission({
-      identify: this.#identify,
+      identify,
       nodeId,
       database,
       addresses: addressBook,
-      transport: this.#transport,
-      runtime: () => this.#availability.phase === 'active' ? this.#availability.runtime : null,
+      transport,
+      runtime: () => availability.phase === 'active' ? availability.runtime : null,
       propose: (draft) => this.propose(draft),
       noLeaderReason,
     })
     this.#dispatcher = new PeerDispatcher({
-      runtime: () => this.#availability.runtime,
+      runtime: () => availability.runtime,
       appliedIndex: () => database.applied.index,
       router: this.#router,
       admission: this.#admission,
-      queries: this.leaderQueries,
+      queries,
       fetched: snapshots.fetcher,
-      transport: this.#transport,
+      transport,
       log: logger,
     })
     this.#listener = new PeerListener({
       ...options,
-      transport: this.#transport,
+      transport,
       images: snapshots.images,
       imageAt: (index, term) => snapshots.creator.file(index, term),
       addressOf,
-      isMember: (id) => this.#active !== null && this.#peerIds(this.#active.runtime).has(id),
+      isMember: (id) => network.isPeer(id),
       join: async (request) => {
         await this.#secondCluster.waiting
         return await this.#admission.admit(request)
       },
-      identity: () => {
-        // If another process uses this node id, peers must not mistake this process for the member.
-        if (this.#availability.phase === 'duplicate') {
-          throw new Problem('NOT_READY', { reason: this.#availability.inactiveReason! })
-        }
-        const { founder } = this.#bootstrap
-        return { id: self.nodeId, clusterId: self.clusterId, instance: self.instance, ...founder && { founder } }
-      },
+      identity: () => network.reportIdentity(this.#bootstrap.founder),
       log: logger,
     })
   }
@@ -304,7 +264,7 @@ export class RaftNode implements Consensus {
 
   /** Calls a peer on a new connection. Rejects with PeerCallError if that fails. */
   async probe (peerAddress: string): Promise<void> {
-    await this.#identify(peerAddress, reportTimeoutMs)
+    await this.#network.identify(peerAddress, reportTimeoutMs)
   }
 
   /** The leader passes each write through all gates. */
@@ -324,9 +284,8 @@ export class RaftNode implements Consensus {
 
   /** Call this when all gates are added. Until then, requests wait for a leader, and the node connects to no peer. */
   start (): void {
-    this.#isStarted = true
     this.#router.pipeline.open()
-    if (this.#active !== null) this.#updatePeers()
+    this.#network.start()
   }
 
   propose (draft: CommandDraft, origin?: Origin): Promise<Outcome> {
@@ -415,7 +374,7 @@ export class RaftNode implements Consensus {
     this.#snapshots.fetcher.close()
     this.#router.close()
     // The listener waits for open connections, so close the transport first.
-    await this.#transport.close()
+    await this.#network.transport.close()
     await this.#listener.close()
     await this.#active?.runtime.close()
     await this.#snapshots.creator.close()
@@ -453,13 +412,13 @@ export class RaftNode implements Consensus {
       nodeId: this.#self.nodeId,
       availability: this.#availability,
       addresses: this.#addressBook,
-      identify: this.#identify,
+      identify: this.#network.identify,
       reachability: this.#admission.reachability,
       propose: (draft) => this.propose(draft),
       snapshots: this.#snapshots,
-      transport: this.#transport,
+      transport: this.#network.transport,
       onSnapshotInstalled: (index) => { void this.#dispatcher.reportInstalled(index, this.#closing.signal) },
-      onPeersChange: () => this.#updatePeers(),
+      onPeersChange: () => this.#network.updatePeers(),
       onFailure: (error) => {
         logger.fatal({ err: error }, 'storage failed, restart required')
         this.#router.failAll(error.message, error)
@@ -468,34 +427,9 @@ export class RaftNode implements Consensus {
     const { runtime } = this.#active
     this.#availability.activate(runtime)
     this.#router.attach(runtime, () => this.#availability.writeRefusal)
-    this.#updatePeers()
+    this.#network.updatePeers()
     runtime.start()
     return runtime
-  }
-
-  #peerIds (runtime: Runtime): Set<NodeId> {
-    return this.#addressBook.peers(runtime.configuration, this.#self.nodeId)
-  }
-
-  #updatePeers (): void {
-    if (this.#availability.phase === 'duplicate') return this.#transport.setPeers([])
-    if (this.#isStarted) this.#transport.setPeers(this.#peerIds(this.#active!.runtime))
-    if (this.isLeaving) this.#options.onRemoval?.('leaving')
-    if (this.#addressBook.isRemoved(this.#self.nodeId)) this.#leave('removed', 'this node was removed from the cluster')
-  }
-
-  /**
-   * Stops participating until the node is restarted, even if another process with the same node id has ended. The other
-   * process may have acknowledged entries that this node does not have.
-   */
-  #leave (phase: 'removed' | 'duplicate', reason: string, duplicateFix = 'stop this process'): void {
-    const how = this.#options.discovery.name === 'kubernetes' ? ': delete its volume claim, and then its pod' : ''
-    const fix = phase === 'removed' ? `start it with an empty data directory to join again${how}` : duplicateFix
-    if (!this.#availability.leave(phase, `${reason}; ${fix}`)) return
-    this.#options.logger.error({ reason, fix }, 'left the cluster')
-    this.#router.failAll(reason)
-    if (phase === 'duplicate') this.#transport.setPeers([])
-    else this.#options.onRemoval?.('removed')
   }
 
   async #announce (listening: Pick<Listening, 'peer' | 'api'>): Promise<void> {
@@ -514,15 +448,15 @@ export class RaftNode implements Consensus {
       this.#activate()
     } else {
       // Reconnects to peers if the previous handshake did not contain the address of this node.
-      this.#updatePeers()
+      this.#network.updatePeers()
       const clusterId = this.#self.clusterId
       if (clusterId !== null) {
-        void warnAboutOtherClusters({ clusterId, discovery, identify: this.#identify, logger, signal })
+        void warnAboutOtherClusters({ clusterId, discovery, identify: this.#network.identify, logger, signal })
       }
     }
     this.#self.publish()
     const { runtime } = this.#active!
-    const peers = (): Set<NodeId> => this.#peerIds(runtime)
+    const peers = (): Set<NodeId> => this.#network.peerIds(runtime)
     const queries = this.leaderQueries
     void new VersionRaiser({ database, runtime, queries, clusterVersionMax, peers, logger }).run(signal)
     await announceAddresses({
