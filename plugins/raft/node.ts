@@ -4,20 +4,16 @@ import type { Outcome, CommandDraft, WriteDraft } from '../../model/types.ts'
 import { ActiveNode } from './active-node.ts'
 import { ClusterClock } from './cluster-clock.ts'
 import type { NodeId } from './core/index.ts'
-import { assertVersionAllowed, DataDirectoryError } from './data-directory.ts'
 import { AddressBook } from './membership/address-book.ts'
 import { Admission } from './membership/admission.ts'
-import { announceAddresses, warnAboutOtherClusters } from './membership/announcement.ts'
 import { Availability } from './membership/availability.ts'
-import { ClusterBootstrap, formCluster } from './membership/bootstrap.ts'
-import { readJoinRecord } from './membership/join.ts'
 import { bestTransferee, transferLeadership } from './membership/leadership-transfer.ts'
 import { MemberList, reportTimeoutMs } from './membership/member-list.ts'
 import { OwnIdentity } from './membership/own-identity.ts'
 import { PeerNetwork } from './membership/peer-network.ts'
 import { SecondClusterGuard } from './membership/second-cluster-guard.ts'
-import { VersionRaiser } from './membership/version-raiser.ts'
 import type { MemberReport, MemberView, RaftNodeOptions } from './node-options.ts'
+import { NodeStartup } from './node-startup.ts'
 import type { PeerClient } from './transport/peer-client.ts'
 import { PeerDispatcher } from './peer-api/dispatcher.ts'
 import { PeerListener } from './peer-api/listener.ts'
@@ -28,11 +24,9 @@ import { ReadPacer } from './read-pacer.ts'
 import { Router } from './requests/router.ts'
 import { SlowWrites } from './requests/slow-writes.ts'
 import type { WriteGate } from './requests/write-pipeline.ts'
-import { assertLogMatchesDatabase, replayLog } from './runtime/startup.ts'
 import type { LeaderTime } from './runtime/expiry-clock.ts'
 import type { Runtime } from './runtime/runtime.ts'
 import { openSnapshots, type Snapshots } from './snapshot-transfer/index.ts'
-import { hostOf } from './transport/index.ts'
 import { connectOf } from './transport/security.ts'
 
 /** A node of the cluster. Connects the runtime with its peers, snapshots and the member list. */
@@ -50,7 +44,7 @@ export class RaftNode implements Consensus {
   readonly #listener: PeerListener
   readonly #snapshots: Snapshots
   readonly #availability: Availability
-  readonly #bootstrap: ClusterBootstrap
+  readonly #startup: NodeStartup
   readonly #secondCluster: SecondClusterGuard
   readonly #addressBook: AddressBook
   readonly #members: MemberList
@@ -77,16 +71,6 @@ export class RaftNode implements Consensus {
       peers: () => this.#network.transport.peers(),
       addressOf,
       member: () => database.nodes.get(self.nodeId),
-    })
-    this.#bootstrap = new ClusterBootstrap({
-      ...options,
-      peerClient,
-      nodeId,
-      instance: self.instance,
-      addresses: () => self.addresses!,
-      renewNodeId: async () => { self.nodeId = await options.renewNodeId() },
-      onWaiting: (reason) => availability.waiting(reason),
-      signal: this.#closing.signal,
     })
     this.#secondCluster = new SecondClusterGuard({
       ...options, onDetected: (reason, fix) => this.#network.leave('duplicate', reason, fix),
@@ -130,6 +114,18 @@ export class RaftNode implements Consensus {
       transport,
       log: logger,
     })
+    this.#startup = new NodeStartup({
+      ...options,
+      self,
+      availability,
+      addressBook,
+      peerClient,
+      network,
+      queries,
+      admission: this.#admission,
+      activate: () => this.#activate(),
+      signal: this.#closing.signal,
+    })
     this.#listener = new PeerListener({
       ...options,
       transport,
@@ -141,18 +137,12 @@ export class RaftNode implements Consensus {
         await this.#secondCluster.waiting
         return await this.#admission.admit(request)
       },
-      identity: () => network.reportIdentity(this.#bootstrap.founder),
+      identity: () => network.reportIdentity(this.#startup.founder),
       log: logger,
     })
   }
 
-  /**
-   * Recovers the data directory. A node with data continues as a member of its cluster. A new node forms a cluster if
-   * the discovery provider allows this without contact to other nodes. Otherwise, `announce` forms or joins a cluster.
-   * A sole voter is the leader when `open` resolves.
-   *
-   * @throws DataDirectoryError if the log and the database do not belong together
-   */
+  /** Creates the node and recovers its data directory. See `NodeStartup.recover`. */
   static async open (options: RaftNodeOptions): Promise<RaftNode> {
     const addressBook = new AddressBook(options.database)
     const self = new OwnIdentity(options, addressBook)
@@ -164,7 +154,7 @@ export class RaftNode implements Consensus {
       onProgress: (event) => options.onSnapshot?.(event),
     })
     const node = new RaftNode(options, self, addressBook, snapshots, peerClient)
-    await node.#recover()
+    await node.#startup.recover(snapshots.fetcher, node.#secondCluster)
     return node
   }
 
@@ -328,14 +318,9 @@ export class RaftNode implements Consensus {
     return address
   }
 
-  /**
-   * Determines the addresses of this node and joins a cluster if needed, then updates the member list. Resolves when
-   * the member list is up to date, which can depend on other nodes.
-   *
-   * @throws DiscoveryError if a setting is wrong
-   */
+  /** See `NodeStartup.announce`. Also resolves if the node closes first. */
   async announce (listening: Pick<Listening, 'peer' | 'api'>): Promise<void> {
-    await this.#announce(listening).catch((error: unknown) => {
+    await this.#startup.announce(listening).catch((error: unknown) => {
       if (!this.#closing.signal.aborted) throw error
     })
   }
@@ -380,30 +365,6 @@ export class RaftNode implements Consensus {
     await this.#snapshots.creator.close()
   }
 
-  async #recover (): Promise<void> {
-    const { database, log, logger } = this.#options
-    await this.#snapshots.fetcher.recover()
-    if (database.isIncomplete) {
-      throw new DataDirectoryError('DATABASE_LOST', 'the node stopped while it installed a snapshot, and the snapshot file is ' +
-        'missing. Delete the data directory, then start the node to join again with a new id.')
-    }
-    assertLogMatchesDatabase(database, log)
-    assertVersionAllowed(database.clusterVersion, this.#options.clusterVersionMax)
-    this.#addressBook.joinResponse = await readJoinRecord(this.#options.dataDir)
-    const isEmpty = database.clusterId === null && log.lastIndex === 0 && log.hardState.term === 0
-    const isNew = isEmpty && this.#addressBook.joinResponse === null
-    if (isNew) await this.#secondCluster.forget()
-    if (isNew && !await this.#bootstrap.formIfDecided()) return
-    if (isNew) this.#secondCluster.onFormed()
-    // Restored data has no Raft configuration, nor has the data of the first single-node builds.
-    if (database.clusterId !== null && database.configuration === null) await formCluster(log, this.#self.nodeId, null)
-    await this.#bootstrap.done()
-    // Read the commit index first, because the runtime may commit more entries as soon as it starts.
-    const { commit } = log.hardState
-    await replayLog({ nodeId: this.#self.nodeId, runtime: this.#activate(), database, log, logger, commit })
-    await this.#secondCluster.recover()
-  }
-
   #activate (): Runtime {
     const { logger } = this.#options
     this.#active = new ActiveNode({
@@ -430,45 +391,5 @@ export class RaftNode implements Consensus {
     this.#network.updatePeers()
     runtime.start()
     return runtime
-  }
-
-  async #announce (listening: Pick<Listening, 'peer' | 'api'>): Promise<void> {
-    const { discovery, database, logger, security, clusterVersionMax } = this.#options
-    const { signal } = this.#closing
-    const { inactiveReason } = this.#availability
-    const members = this.#addressBook.peerAddresses(this.#self.nodeId)
-    this.#self.addresses = await discovery.advertise(
-      { ...listening, members }, signal, (reason) => this.#availability.waiting(reason))
-    if (inactiveReason !== null) this.#availability.waiting(inactiveReason)
-    const mismatch = security?.ownMismatch({ id: this.#self.nodeId, host: hostOf(this.#self.addresses.peerAddress) }) ?? null
-    if (mismatch !== null) logger.warn({ reason: mismatch }, 'peers will reject the certificate of this node')
-    this.#self.publish()
-    if (this.#active === null) {
-      this.#addressBook.joinResponse = await this.#bootstrap.formOrJoin()
-      this.#activate()
-    } else {
-      // Reconnects to peers if the previous handshake did not contain the address of this node.
-      this.#network.updatePeers()
-      const clusterId = this.#self.clusterId
-      if (clusterId !== null) {
-        void warnAboutOtherClusters({ clusterId, discovery, identify: this.#network.identify, logger, signal })
-      }
-    }
-    this.#self.publish()
-    const { runtime } = this.#active!
-    const peers = (): Set<NodeId> => this.#network.peerIds(runtime)
-    const queries = this.leaderQueries
-    void new VersionRaiser({ database, runtime, queries, clusterVersionMax, peers, logger }).run(signal)
-    await announceAddresses({
-      nodeId: this.#self.nodeId,
-      nodeName: this.#options.nodeName,
-      database,
-      addresses: this.#self.addresses,
-      admit: (request) => this.#admission.admit({ ...request, clusterVersionMax }),
-      isOver: () => this.#availability.phase === 'duplicate',
-      log: logger,
-      signal,
-    })
-    this.#self.publish()
   }
 }
