@@ -79,7 +79,7 @@ stdout.on('error', (error: NodeJS.ErrnoException) => {
   exit(1)
 })
 
-// Node.js exits if nothing is left to wait for. That is no success for a command that has not ended.
+// Node.js exits if nothing is left to wait for. A command that has not ended must then fail.
 const failUnfinished = (): void => { process.exitCode ??= 1 }
 process.on('beforeExit', failUnfinished)
 run().catch(explain).finally(() => process.off('beforeExit', failUnfinished))
