@@ -2,6 +2,7 @@ import { readdir, rm } from 'node:fs/promises'
 import t from 'tap'
 import { Clients, createCollection } from '../support/cluster/clients.ts'
 import { Cluster } from '../support/cluster/cluster.ts'
+import { hasOnlyStore } from '../support/features.ts'
 import { matches } from '../support/matches.ts'
 import { waitFor } from '../support/wait-for.ts'
 
@@ -108,8 +109,10 @@ t.test('never reuses the id of a removed node, and assigns a new id to a node th
     status: 410, body: { code: 'NODE_REMOVED' },
   })
   await waitFor(async () => (await leader.call('PUT', '/cluster/leader', { id })).status === 200, 'a transfer')
-  const metrics = await (await fetch(`${lost!.url}/metrics`)).text()
-  t.match(metrics, /^changewell_consumers\{state="current"\} 0$/m, 'the node watches the consumers with its new id')
+  if (!hasOnlyStore()) {
+    const metrics = await (await fetch(`${lost!.url}/metrics`)).text()
+    t.match(metrics, /^changewell_consumers\{state="current"\} 0$/m, 'the node watches the consumers with its new id')
+  }
   await clients.waitForWrites(10)
   await clients.stopAndCheck(t)
 })

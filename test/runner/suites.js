@@ -12,7 +12,7 @@ const folders = {
     'clients/contract', 'clients/go', 'clients/python', 'test/cluster', 'test/crash', 'test/delivery/model', 'test/delivery/weather',
     'test/formats',
     'test/fuzz', 'test/raft/conformance', 'test/rollouts/transcripts', 'test/runner', 'test/simulation',
-    'test/stalled-clients',
+    'test/stalled-clients', 'test/store',
   ],
   ecosystem: [
     'clients/java', 'clients/spring', 'test/bench', 'test/broken-connections',

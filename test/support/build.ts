@@ -6,6 +6,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { buildSync, type BuildOptions } from 'esbuild'
+import { hasOnlyStore } from './features.ts'
 import { project } from './project.ts'
 
 /** This directory is in the project, because Node.js looks for packages in the parent directories of the program. */
@@ -23,8 +24,13 @@ let built: string | null = null
  * installed command, it runs most commands from changewell.mjs. `test/app/package.test.ts` runs the published program.
  */
 export function program (): string {
-  built ??= join(buildOnce(programFiles(), compile), 'app/main.cjs')
+  built ??= hasOnlyStore() ? programWithoutFeatures() : join(buildOnce(programFiles(), compile), 'app/main.cjs')
   return built
+}
+
+function programWithoutFeatures (): string {
+  const file = 'app/server.ts'
+  return programWith(file, readFileSync(join(project, file), 'utf8').replace('features = allFeatures', 'features = []'))
 }
 
 /** Like `program`, but nodes run with another text in one source file. */

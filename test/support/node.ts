@@ -6,6 +6,7 @@ import type { Test } from 'tap'
 import { loadConfig } from '../../app/config-loader.ts'
 import { type Config } from '../../app/config.ts'
 import { buildServer } from '../../app/server.ts'
+import { featuresOption } from './features.ts'
 import { checkStandardHeaders, revisionOf, type ReceivedResponse } from './responses.ts'
 import { tempDir } from './temp-dir.ts'
 
@@ -96,7 +97,7 @@ export async function buildNode (
 ): Promise<FastifyInstance> {
   const dataDir = overrides.dataDir ?? tempDir(t)
   const config: Config = { ...defaults, logLevel: 'silent', logSegmentBytes: 256 * 1024, ...overrides, dataDir }
-  const app = await buildServer(config, logger ?? pino({ level: config.logLevel }), { plugins })
+  const app = await buildServer(config, logger ?? pino({ level: config.logLevel }), { plugins, ...featuresOption() })
   // `inject` does not stop the timeout of a response. The process would run until then.
   app.addHook('onResponse', async (_request, { raw }) => clearTimeout((raw as { timeoutHandle?: NodeJS.Timeout }).timeoutHandle))
   t.teardown(() => app.close())

@@ -5,6 +5,7 @@ import pino from 'pino'
 import { test } from 'tap'
 import { loadConfig } from '../../app/config-loader.ts'
 import { buildServer } from '../../app/server.ts'
+import { featuresOption } from '../support/features.ts'
 import { authority, days, leaf, PemFolder } from '../support/certificates.ts'
 import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
@@ -51,7 +52,7 @@ test('rejects and counts connections without TLS on the HTTPS port', async (t) =
   const pem = new PemFolder(t)
   const secure = { ...pem.server(leaf(ca)), ...pem.clients([clientCa], 'required') }
   const config = { ...loadConfig({}), dataDir: tempDir(t), logSegmentBytes: 256 * 1024, ...secure }
-  const app = await buildServer(config, logger)
+  const app = await buildServer(config, logger, featuresOption())
   t.teardown(() => app.close())
   await app.listen({ host: '127.0.0.1', port: 0 })
   const port = portOf(app.server)

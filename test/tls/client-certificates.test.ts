@@ -7,6 +7,7 @@ import { bearer, files } from '../auth/files.ts'
 import { loadConfig } from '../../app/config-loader.ts'
 import { type Config } from '../../app/config.ts'
 import { buildServer } from '../../app/server.ts'
+import { featuresOption } from '../support/features.ts'
 import { authority, leaf, PemFolder } from '../support/certificates.ts'
 import { matches } from '../support/matches.ts'
 import { startNode } from '../support/node.ts'
@@ -71,7 +72,7 @@ test('adds the certificate subject to the request log', async (t) => {
   const config: Config = {
     ...loadConfig({}), dataDir: tempDir(t), ...pem.server(leaf(servers)), ...pem.clients([clients], 'optional'),
   }
-  const app = await buildServer(config, pino({ level: 'debug' }, { write }))
+  const app = await buildServer(config, pino({ level: 'debug' }, { write }), featuresOption())
   t.teardown(() => app.close())
   await app.listen({ host: '127.0.0.1', port: 0 })
   const call = (options: object) => ask(portOf(app.server), '/missing', { ca: servers.certificate, ...options })

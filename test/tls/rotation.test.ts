@@ -8,6 +8,7 @@ import { environmentOf } from './environment.ts'
 import { loadConfig } from '../../app/config-loader.ts'
 import { type Config } from '../../app/config.ts'
 import { buildServer } from '../../app/server.ts'
+import { featuresOption } from '../support/features.ts'
 import { authority, days, joined, leaf, PemFolder } from '../support/certificates.ts'
 import { containing } from '../support/matches.ts'
 import { startNodeProcess } from '../support/node-process.ts'
@@ -82,7 +83,7 @@ test('keeps the previous certificate when the new one is invalid', async (t) => 
   const write = (line: string): void => { lines.push(JSON.parse(line)) }
   const logger = pino({ level: 'info' }, { write })
   const config: Config = { ...loadConfig({}), dataDir: tempDir(t), ...pem.server(leaf(old)) }
-  const app = await buildServer(config, logger)
+  const app = await buildServer(config, logger, featuresOption())
   t.teardown(() => app.close())
   await app.listen({ host: '127.0.0.1', port: 0 })
   const port = portOf(app.server)

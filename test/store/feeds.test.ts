@@ -1,0 +1,6 @@
+import './only-store.ts'
+import '../api/feed.test.ts'
+import '../feeds/websocket.test.ts'
+import '../feeds/until-end.test.ts'
+import '../feeds/restore.test.ts'
+import '../feeds/shutdown.test.ts'

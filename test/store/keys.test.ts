@@ -1,0 +1,7 @@
+import './only-store.ts'
+import '../api/keys.test.ts'
+import '../api/tenants.test.ts'
+import '../api/collections.test.ts'
+import '../api/transactions.test.ts'
+import '../api/conditions.test.ts'
+import '../api/history.test.ts'

@@ -1,0 +1,2 @@
+import './only-store.ts'
+import '../cluster/membership.test.ts'

@@ -1,0 +1,5 @@
+import './only-store.ts'
+import '../tls/api.test.ts'
+import '../tls/client-certificates.test.ts'
+import '../tls/rotation.test.ts'
+import '../tls/peers.test.ts'
