@@ -2,7 +2,7 @@
 import { Random } from '../../support/random.ts'
 import { Cluster } from './cluster.ts'
 import { resultOf, type RolloutResult } from './percentages.ts'
-import { Rollouts } from './rollouts.ts'
+import { Rollouts, type RolloutOptions } from './rollouts.ts'
 import { clusterWeathers } from './scene.ts'
 import { Service, type ServiceHarm, type ServiceStyle } from './service.ts'
 
@@ -52,12 +52,12 @@ const weathers: Record<string, (service: Service, all: Service[]) => void> = {
  * @param harms the change has one of these effects on one of the programs
  */
 export async function runProbedRollout (
-  seed: number, size: number, harms: readonly ServiceHarm[] = []
+  seed: number, size: number, harms: readonly ServiceHarm[] = [], options: RolloutOptions = {}
 ): Promise<ProbedResult> {
   const random = new Random(seed * 7919 + size)
   const cluster = new Cluster()
   const { clock } = cluster
-  const rollouts = await Rollouts.open(cluster, random)
+  const rollouts = await Rollouts.open(cluster, random, options)
   const styles = [styleOf(random, 'web', size), styleOf(random, 'worker', 4), styleOf(random, 'scheduler', 1)]
   const services = styles.map((style) => new Service(cluster, random, style))
   await clock.pass(200_000)

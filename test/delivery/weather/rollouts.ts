@@ -35,6 +35,8 @@ export interface RolloutOptions {
   isInRing?: boolean
   /** Returns a function that replaces `propose`, and sees each write of the cluster. */
   observe?: (context: LeaderContext) => LeaderContext['propose']
+  /** Sees each verdict of the driver and the alarms. */
+  onVerdict?: (now: number, verdict: Verdict) => void
 }
 
 /** The real driver, alarms, verdict and delivery of trials. All nodes share one database, and a write takes no time. */
@@ -68,17 +70,26 @@ export class Rollouts implements Feed {
       leaderTerm: () => cluster.leader && cluster.term,
       propose: (write) => this.#apply(write),
     }
+    const observed = (verdict: Verdict): Verdict => {
+      options.onVerdict?.(now(), verdict)
+      return verdict
+    }
     const context = {
       ...leader,
       propose: observe(leader),
-      judge: (_: string, query: VerdictQuery) => this.#inquiries().judge(query),
+      judge: (_: string, query: VerdictQuery) => this.#inquiries().judge(query).then(observed),
     }
     const viewContext: ViewContext = { database, time: now, members: (_, scope) => this.#inquiries().members(scope) }
     this.#alarms = new RolloutAlarms(context)
     this.#driver = new RolloutDriver({
       ...context,
       listConsumers: (_, query) => this.#inquiries().list(query),
-      viewTrial: async ({ id, rollout }) => viewOf(viewContext, '', await effects.of(id), { id, trial: rollout!.trial }),
+      async viewTrial ({ id, rollout }) {
+        const view = await viewOf(viewContext, '', await effects.of(id), { id, trial: rollout!.trial })
+        const judge = view.judge.bind(view)
+        view.judge = (...args) => observed(judge(...args))
+        return view
+      },
       checkHealth: async () => ({ result: 'good' }),
       authorRefusal: () => null,
       describe: ({ code }) => code,

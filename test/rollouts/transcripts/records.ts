@@ -10,6 +10,7 @@ import { withdrawals } from './scenarios/withdrawals.ts'
 import { writeErrors } from './scenarios/write-errors.ts'
 import { runInWeather, runWithRaft } from './simulations.ts'
 import { Transcript, type Run } from './transcript.ts'
+import { verdicts } from './verdicts.ts'
 
 /** By the name of the file. */
 export const records: Record<string, Run[]> = {
@@ -19,6 +20,7 @@ export const records: Record<string, Run[]> = {
   'last-write': lastWrite,
   pace,
   stages,
+  verdicts,
   waiting,
   withdrawals,
   'write-errors': writeErrors,
