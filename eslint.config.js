@@ -24,7 +24,7 @@ export default [
   },
   {
     files: code,
-    ignores: [testsAndBenchmarks, '*.js', ...olderFolders.map((folder) => `${folder}/*`), '!model/verdict/watch.ts'],
+    ignores: [testsAndBenchmarks, '*.js', ...olderFolders.map((folder) => `${folder}/*`)],
     rules: {
       complexity: ['error', 20],
       '@stylistic/max-len': ['error', { code: 100, ignoreUrls: true }],

@@ -1,5 +1,5 @@
 /* Says how far the values of an aborted rollout have come. See docs/decisions/0199. */
-import type { Instance } from './verdict/types.ts'
+import type { InstanceName } from './verdict/types.ts'
 
 /** The strongest evidence against the values comes first. */
 export const canaryFailures = ['rejected', 'crashed', 'unready', 'lost'] as const
@@ -7,7 +7,7 @@ export const canaryFailures = ['rejected', 'crashed', 'unready', 'lost'] as cons
 export type CanaryFailure = typeof canaryFailures[number]
 
 /** An instance that had the values at the time of the abort. */
-export interface Canary extends Instance {
+export interface Canary extends InstanceName {
   spare?: true
   failure?: CanaryFailure
   /** The words of the instance about its failure. They can quote a value. */

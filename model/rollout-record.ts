@@ -1,7 +1,7 @@
 /* The stored part of a rollout, which is a proposal with stages. Its rules are in model/rollout. */
 import type { Exposure } from './exposure.ts'
 import type { Trial } from './trial.ts'
-import type { Habit, Verdict } from './verdict/types.ts'
+import type { Baseline, Verdict } from './verdict/types.ts'
 
 export interface StageRequest {
   /** The label: a percentage such as `5%`, or the last segment of the name of a ring. */
@@ -37,7 +37,7 @@ export interface Stage extends StageRequest {
   /** The time for which a leader has seen the stage healthy, as of the last step. */
   bakedMs: number
   /** From the verdict that confirmed the stage. */
-  habits?: Habit[]
+  habits?: Baseline[]
 }
 
 export interface Rollout {

@@ -1,6 +1,6 @@
 import { gapsOf, type Consumer, type ConsumerList } from '../../model/consumer.ts'
 import { judge } from '../../model/verdict/judge.ts'
-import type { End, Habit, Process, Verdict } from '../../model/verdict/types.ts'
+import type { End, Baseline, Process, Verdict } from '../../model/verdict/types.ts'
 import type { Call } from '../api/call.ts'
 import { listConsumers } from '../api/consumers.ts'
 import { lacksRoute, rejectsUpTo } from '../api/old-node.ts'
@@ -17,7 +17,7 @@ export interface VerdictRequest {
   waitedSeconds: number
   minConsumers: number
   strict: boolean
-  habits: Habit[] | undefined
+  habits: Baseline[] | undefined
 }
 
 /** Asks for the verdict on one write. If the node lacks the route, judges its consumer lists. */

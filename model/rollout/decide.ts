@@ -4,7 +4,7 @@
  */
 import type { ProposalRecord } from '../proposal-record.ts'
 import { currentStageOf, rolloutLimits, type Retry } from '../rollout-record.ts'
-import type { Habit, Verdict } from '../verdict/types.ts'
+import type { Baseline, Verdict } from '../verdict/types.ts'
 import type { Watch } from '../verdict/watch.ts'
 import { errorCodeOf, pauseCauseOf } from './causes.ts'
 import type { Advance, LookFacts } from './facts.ts'
@@ -36,7 +36,7 @@ export type Action = { lookAgainMs?: number } & (
   /** Give the values to more processes of the current stage. */
   | { type: 'start-wave', advance: Advance }
   /** Start to bake the current stage. `habits` say how its programs ended before the write. */
-  | { type: 'confirm-stage', habits: Habit[] }
+  | { type: 'confirm-stage', habits: Baseline[] }
   | { type: 'pass-stage' }
   /**
    * Start the next stage that has a consumer, or else the next wave of the remaining processes, or

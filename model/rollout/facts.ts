@@ -2,7 +2,7 @@
 import type { NewEvent } from '../proposal-record.ts'
 import type { Freeze } from '../protection.ts'
 import type { Retry, Rollout, Stage } from '../rollout-record.ts'
-import type { Habit, Verdict } from '../verdict/types.ts'
+import type { Baseline, Verdict } from '../verdict/types.ts'
 import type { Wave } from './waves.ts'
 
 export interface LookFacts {
@@ -40,7 +40,7 @@ export interface Judged {
   /** The stage has no consumer left, and the leader cannot pick one. */
   isEmpty: boolean
   /** The stage must store these for its later verdicts. */
-  habits: Habit[]
+  habits: Baseline[]
 }
 
 /** The reason for a second attempt. */

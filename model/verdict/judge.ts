@@ -1,142 +1,159 @@
-import { partiesOf } from './parties.ts'
-import { examine, examineJob, type Program, type Standing, type State } from './program.ts'
-import { findingsOf, summaryOf } from './texts.ts'
-import {
-  badCauses, habitsMax, type Facts, type Habit, type Process, type Rules, type Verdict, type VerdictCause,
-} from './types.ts'
+/*
+ * Decides whether the instances run well with a write. `--wait`, rollouts and the console show this
+ * result. states.ts gives each instance a state, and estimates.ts guesses the facts that instances
+ * do not report. This file applies the table in docs/internals/verdict.md to the states.
+ */
+import { programsOf, type Program } from './programs.ts'
+import { verdictOf, type Objection } from './result.ts'
+import { counted, inState, type State, type Status } from './states.ts'
+import type { Facts, Rules, Verdict } from './types.ts'
 
-const uncounted: State[] = ['left', 'unwell', 'gone']
-
-interface Objection {
-  cause: VerdictCause
-  suspects: Standing[]
+interface Evidence {
+  programs: Program[]
+  /** The instances of all these programs. */
+  all: Status[]
+  /** The list may lack instances, for example because a node is down. */
+  hasGaps: boolean
+  rules: Rules
 }
 
-/**
- * Decides whether the consumers of a write run well with its values. `--wait`, rollouts and the console show this
- * result. docs/operating/delivery.md has the rules.
- */
+/** A row of the table. Returns null if it does not apply. */
+type Row = (evidence: Evidence) => Objection | null
+
+const badRows: Row[] = [oneRejects, tooManyFail]
+const unknownRows: Row[] = [blameIsUnclear, someAreAwaited, noneWorks, tooFewAreReady, stillBaking]
+
+/** The first row that applies decides. If none applies, the verdict is good. */
 export function judge (facts: Facts, rules: Rules): Verdict {
-  const programs = partiesOf(facts.processes, facts.writtenAt)
-    .map((party) => party[0]!.isJob ? examineJob(party, facts) : examine(party, facts, rules))
-  const all = programs.flatMap(({ standings }) => standings)
-  const objection = findHarm(programs, facts, rules) ?? findDoubtOrReplacement(programs, facts, rules)
-  const { cause, suspects = [] } = objection ?? {}
-  const isBad = badCauses.some((each) => each === cause)
-  const ended = inState(all, 'left', 'pausing', 'awaited', 'absent', 'lost', 'missing', 'loops')
-  const isReturning = ({ process: { end } }: Standing): boolean => end!.how === 'missing' || end!.quietSince > end!.at
-  const weightOf = ({ lifeMs, unwell }: Habit): number => Number(lifeMs !== undefined || unwell > 0)
-  return {
-    result: cause === undefined ? 'good' : isBad ? 'bad' : 'unknown',
-    ...cause !== undefined && { cause },
-    summary: summaryOf(all),
-    running: inState(all, 'runs').length,
-    expected: counted(all).length,
-    suspects: findingsOf(suspects),
-    ended: findingsOf(ended),
-    ignored: findingsOf([...inState(all, 'unwell', 'gone'), ...displacedOf(facts, all)]),
-    gaps: facts.gaps,
-    isReturning: facts.isReturning === true || inState(all, 'awaited').some(isReturning),
-    keepsWrite: objection !== null && keepsWrite(programs, objection),
-    habits: programs.flatMap(({ habit }) => habit ?? []).sort((a, b) => weightOf(b) - weightOf(a)).slice(0, habitsMax),
-  }
+  const programs = programsOf(facts, rules)
+  const evidence = evidenceOf(programs, facts.gaps.length > 0, rules)
+  const objection = firstOf(badRows, evidence) ??
+    someAreReplaced(evidence) ??
+    firstOf(unknownRows, evidence)
+  return verdictOf(objection, programs, facts)
 }
 
-/** Returns the missing processes whose places other instances have taken. They can still run behind a partition. */
-function displacedOf ({ processes }: Facts, standings: Standing[]): Standing[] {
-  const missing = processes.filter(({ end, isJob }) => end?.how === 'missing' && !isJob)
-  if (missing.length === 0) return []
-  const nameOf = ({ program, instance }: Process): string => JSON.stringify([program, instance])
-  const judged = new Set(standings.map(({ process }) => nameOf(process)))
-  return missing.filter((process) => !judged.has(nameOf(process)))
-    .map((process) => ({ state: 'missing', process, wasUnwell: false }))
+function oneRejects ({ all }: Evidence): Objection | null {
+  const suspects = inState(all, 'rejecting')
+  if (suspects.length === 0) return null
+  const haveAllFailed = suspects.every(({ process }) => process.end?.how === 'failed')
+  return { cause: haveAllFailed ? 'failed' : 'rejected', suspects }
 }
 
-function findHarm (programs: Program[], { gaps }: Facts, rules: Rules): Objection | null {
-  const rejecting = inState(programs.flatMap(({ standings }) => standings), 'rejects')
-  if (rejecting.length > 0) {
-    return { cause: rejecting.every(({ process }) => process.end?.how === 'failed') ? 'failed' : 'rejected', suspects: rejecting }
-  }
-  // A process that seems lost may have moved to a node about which nothing is known.
-  const harmful: State[] = gaps.length > 0 ? ['unready', 'loops'] : ['unready', 'loops', 'lost']
-  const harmed = beyondTolerance(programs, rules, ({ state }) => harmful.includes(state))
-  if (harmed.length === 0) return null
-  if (inState(harmed, 'unready').length > 0) return { cause: 'unready', suspects: harmed }
-  const hasCrashed = ({ state, process }: Standing): boolean => state === 'loops' || process.end!.reason !== undefined
-  if (harmed.some(hasCrashed)) return { cause: 'restarts', suspects: harmed }
-  return { cause: harmed.every(({ process }) => process.end!.how === 'left') ? 'vanished' : 'lost', suspects: harmed }
-}
+function tooManyFail ({ programs, hasGaps, rules }: Evidence): Objection | null {
+  // An instance that seems lost may have moved to a node about which nothing is known.
+  const failures: State[] = hasGaps ? ['unready', 'crash-loop'] : ['unready', 'crash-loop', 'lost']
+  const suspects = beyondTolerance(programs, rules, ({ state }) => failures.includes(state))
+  if (suspects.length === 0) return null
 
-/** One tenant can override a value while the others still depend on the verdict. */
-function findDoubtOrReplacement (programs: Program[], facts: Facts, rules: Rules): Objection | null {
-  const replaced = inState(programs.flatMap(({ standings }) => standings), 'replaced')
-  if (replaced.length === 0) return findDoubt(programs, facts, rules)
-  const rest = programs.map((each) => ({ ...each, standings: each.standings.filter(({ state }) => state !== 'replaced') }))
-  const hasRest = rest.some(({ standings }) => counted(standings).length > 0)
-  return (hasRest ? findDoubt(rest, facts, { ...rules, consumersMin: 0 }) : null) ?? { cause: 'replaced', suspects: replaced }
-}
-
-function findDoubt (programs: Program[], { gaps }: Facts, rules: Rules): Objection | null {
-  const all = programs.flatMap(({ standings }) => standings)
-  const inDoubt = counted(all).filter(({ process, wasUnwell }) => process.values === 'doubt' && !wasUnwell)
-  if (inDoubt.length > 0) return { cause: 'doubt', suspects: inDoubt }
-
-  const tried = programs.filter(({ habit }) => habit !== undefined)
-  const short = beyondTolerance(tried, rules, ({ state }) => state !== 'runs' && state !== 'pausing')
-  const unconfirmed = inState(all, 'late', 'unready', 'awaited')
-    .filter(({ state, process }) => state === 'late' || process.values !== 'applied')
-  const suspects = [...new Set([...unconfirmed, ...short])]
-  const isMissing = ({ process }: Standing): boolean => process.end?.how === 'missing'
-  if (gaps.length > 0 || suspects.some(isMissing)) return { cause: 'incomplete', suspects }
-  const present = suspects.filter(({ process }) => process.end === undefined)
-  const isStarting = ({ process: { probe } }: Standing): boolean => probe?.state === 'starting' && !probe.blocked
-  if (!present.every(isStarting)) return { cause: 'late', suspects }
-  if (suspects.length > 0) return { cause: present.length > 0 ? 'starting' : 'absent', suspects }
-
-  const running = inState(all, 'runs')
-  const { consumersMin = 0, bakeMs, watchedMs } = rules
-  // If there was a program, its absence is no success.
-  const others = inState(all, 'left', 'unwell', 'starting', 'unready')
-  const occupied = inState(all, 'runs', 'pausing')
-  if (occupied.length === 0 && others.length > 0) return { cause: 'ended', suspects: others }
-  if (running.length < consumersMin) return { cause: 'too-few', suspects: [] }
-
-  const unproven = beyondTolerance(tried, rules, ({ isProven }) => !isProven)
-  const proven = running.filter(({ isProven }) => isProven)
-  const hasProof = proven.length >= Math.max(consumersMin, Math.min(1, occupied.length))
-  if (watchedMs >= bakeMs && unproven.length === 0 && hasProof) return null
-  return { cause: 'baking', suspects: watchedMs < bakeMs ? [] : running.filter(({ isProven }) => !isProven) }
+  if (inState(suspects, 'unready').length > 0) return { cause: 'unready', suspects }
+  const hasCrashed = ({ state, process }: Status): boolean => (
+    state === 'crash-loop' || process.end?.reason !== undefined)
+  if (suspects.some(hasCrashed)) return { cause: 'restarts', suspects }
+  const haveAllSaidGoodbye = suspects.every(({ process }) => process.end?.how === 'left')
+  return { cause: haveAllSaidGoodbye ? 'vanished' : 'lost', suspects }
 }
 
 /**
- * Returns the places with a fault in each program that has it in more than a quarter, in two of three, or in a
- * workload, which stands for many instances.
+ * This cause ends the wait. One tenant can override a value while the others still depend on the
+ * verdict, so the other instances must pass the remaining rows first.
  */
-function beyondTolerance (programs: Program[], { isStrict }: Rules, hasFault: (each: Standing) => boolean): Standing[] {
-  return programs.flatMap(({ standings }) => {
-    const places = counted(standings)
-    const faulty = places.filter(hasFault)
-    const tolerated = isStrict === true ? 0 : Math.floor(places.length === 3 ? 1 : places.length / 4)
-    return faulty.length > tolerated || faulty.some(({ process }) => process.isWorkload) ? faulty : []
+function someAreReplaced ({ programs, all, hasGaps, rules }: Evidence): Objection | null {
+  const suspects = inState(all, 'replaced')
+  if (suspects.length === 0) return null
+  const withoutReplaced = programs.map((program) => (
+    { ...program, statuses: program.statuses.filter(({ state }) => state !== 'replaced') }))
+  const others = evidenceOf(withoutReplaced, hasGaps, { ...rules, consumersMin: 0 })
+  const objection = counted(others.all).length > 0 ? firstOf(unknownRows, others) : null
+  return objection ?? { cause: 'replaced', suspects }
+}
+
+/** An instance has got this write together with another one, and rejects the result. */
+function blameIsUnclear ({ all }: Evidence): Objection | null {
+  const suspects = counted(all).filter((each) => each.process.values === 'doubt' && !each.wasUnwell)
+  return suspects.length > 0 ? { cause: 'doubt', suspects } : null
+}
+
+function someAreAwaited ({ programs, all, hasGaps, rules }: Evidence): Objection | null {
+  // The tolerance does not cover an instance that can still reject the values.
+  const unconfirmed = all.filter(owesConfirmation)
+  const notWorking = beyondTolerance(programs.filter(ranAtWrite), rules, (each) => !works(each))
+  const suspects = [...new Set([...unconfirmed, ...notWorking])]
+
+  const isCutOff = ({ process }: Status): boolean => process.end?.how === 'missing'
+  if (hasGaps || suspects.some(isCutOff)) return { cause: 'incomplete', suspects }
+  if (suspects.length === 0) return null
+  const running = suspects.filter(({ process }) => process.end === undefined)
+  if (running.length === 0) return { cause: 'absent', suspects }
+  return { cause: running.every(reportsStart) ? 'starting' : 'late', suspects }
+}
+
+/** A write without any reader is good. If it had readers, at least one must work with it. */
+function noneWorks ({ all }: Evidence): Objection | null {
+  if (all.some(works)) return null
+  const suspects = inState(all, 'stopped', 'unwell', 'starting', 'unready')
+  return suspects.length > 0 ? { cause: 'ended', suspects } : null
+}
+
+function tooFewAreReady ({ all, rules: { consumersMin = 0 } }: Evidence): Objection | null {
+  return inState(all, 'ready').length < consumersMin ? { cause: 'too-few', suspects: [] } : null
+}
+
+function stillBaking ({ programs, all, rules }: Evidence): Objection | null {
+  const { consumersMin = 0, bakeMs, watchedMs } = rules
+  if (watchedMs < bakeMs) return { cause: 'baking', suspects: [] }
+
+  const ready = inState(all, 'ready')
+  const neededCount = Math.max(consumersMin, all.some(works) ? 1 : 0)
+  const hasEnough = ready.filter(({ hasBaked }) => hasBaked).length >= neededCount
+  const unbaked = beyondTolerance(programs.filter(ranAtWrite), rules, ({ hasBaked }) => !hasBaked)
+  if (hasEnough && unbaked.length === 0) return null
+  return { cause: 'baking', suspects: ready.filter(({ hasBaked }) => !hasBaked) }
+}
+
+/** Returns the faulty instances of each program that has more of them than it tolerates. */
+function beyondTolerance (
+  programs: Program[], rules: Rules, isFaulty: (status: Status) => boolean
+): Status[] {
+  return programs.flatMap(({ statuses }) => {
+    const instances = counted(statuses)
+    const faulty = instances.filter(isFaulty)
+    // A workload stands for many pods.
+    const hasWorkload = faulty.some(({ process }) => process.isWorkload)
+    return hasWorkload || faulty.length > toleranceOf(instances.length, rules) ? faulty : []
   })
 }
 
-function keepsWrite (programs: Program[], { cause, suspects }: Objection): boolean {
-  const well = new Set(suspects.filter(({ wasUnwell }) => !wasUnwell))
-  const harmed = programs.filter(({ standings }) => standings.some((each) => well.has(each)))
-    .reduce((sum, { standings, repaired }) => sum + (repaired > 0 ? 0 : counted(standings).length), 0)
-  const repaired = programs.reduce((sum, program) => sum + program.repaired, 0)
-  if (cause === 'replaced' || (repaired > 0 && repaired >= harmed)) return true
-  if (suspects.length > 0) return suspects.every(({ state, wasUnwell }) => wasUnwell || state === 'unwell')
-  // The programs were down before the write, and have not returned yet.
-  const all = programs.flatMap(({ standings }) => standings)
-  return all.length > 0 && all.every(({ state, wasUnwell }) => wasUnwell || state === 'gone')
+function toleranceOf (instances: number, { isStrict }: Rules): number {
+  if (isStrict) return 0
+  return instances === 3 ? 1 : Math.floor(instances / 4)
 }
 
-function counted (standings: Standing[]): Standing[] {
-  return standings.filter(({ state }) => !uncounted.includes(state))
+function works ({ state }: Status): boolean {
+  return state === 'ready' || state === 'recycling'
 }
 
-function inState (standings: Standing[], ...states: State[]): Standing[] {
-  return standings.filter(({ state }) => states.includes(state))
+function owesConfirmation ({ state, process }: Status): boolean {
+  if (state === 'late') return true
+  return (state === 'unready' || state === 'reconnecting') && process.values !== 'applied'
+}
+
+function reportsStart ({ process: { probe } }: Status): boolean {
+  return probe?.state === 'starting' && !probe.blocked
+}
+
+function ranAtWrite ({ baseline }: Program): boolean {
+  return baseline !== undefined
+}
+
+function evidenceOf (programs: Program[], hasGaps: boolean, rules: Rules): Evidence {
+  return { programs, all: programs.flatMap(({ statuses }) => statuses), hasGaps, rules }
+}
+
+function firstOf (rows: Row[], evidence: Evidence): Objection | null {
+  for (const row of rows) {
+    const objection = row(evidence)
+    if (objection !== null) return objection
+  }
+  return null
 }

@@ -1,7 +1,7 @@
 /* The input and the result of `judge`. Times are in milliseconds, on any one clock. */
 import type { EndCause, Probe } from '../consumer.ts'
 
-export interface Instance {
+export interface InstanceName {
   /** The name of the tenant. */
   tenant: string
   name: string
@@ -10,8 +10,10 @@ export interface Instance {
 
 export interface End {
   /**
-   * `left` has said goodbye, and `failed` has reported an error. `missing` was on a node that is down or restarts, or
-   * its controller is away.
+   * - `left`: it has said goodbye
+   * - `failed`: it has ended with an error that blames the values
+   * - `lost`: it has fallen silent, or has reported another crash
+   * - `missing`: its node is down or restarts, or its controller is away
    */
   how: 'left' | 'failed' | 'lost' | 'missing'
   at: number
@@ -25,8 +27,8 @@ export interface End {
   reason?: string
 }
 
-/** One run of a consumer. */
-export interface Process extends Instance {
+/** One run of an instance, from its start to its end. */
+export interface Process extends InstanceName {
   /** Equal for all processes with one tenant and name. */
   program: string
   /** The identity for whose share it counts. */
@@ -41,8 +43,10 @@ export interface Process extends Instance {
   /** A controller reports for an extra instance, which exists only during a trial. */
   isSpare?: boolean | undefined
   /**
-   * `doubt`: it rejects a state that has this write and another new one. `superseded`: it had the values, until a later
-   * write replaced one. `skipped`: it has gone on to that write without them.
+   * - `applied`, `late`, `rejected`: it has confirmed the values, has not yet, or refuses them
+   * - `doubt`: it rejects a state that has this write and another new one
+   * - `superseded`: it had the values, until a later write replaced one
+   * - `skipped`: it has gone on to that write without them
    */
   values: 'applied' | 'late' | 'rejected' | 'doubt' | 'superseded' | 'skipped'
   /** Before the write, it rejected its values, lacked them for long, or was unready. */
@@ -57,13 +61,19 @@ export interface Process extends Instance {
   revoked?: true | undefined
 }
 
-/** How the processes of a program ended before the write. */
-export interface Habit {
+export type EndedProcess = Process & { end: End }
+
+export function hasEnded (process: Process): process is EndedProcess {
+  return process.end !== undefined
+}
+
+/** How a program ran before the write. The API and stored rollouts call these `habits`. */
+export interface Baseline {
   program: string
-  /** Absent if most of them kept running. */
+  /** The usual life of a process. Absent if most of them kept running. */
   lifeMs?: number
   saysGoodbye?: boolean
-  /** The number of places that were unwell. */
+  /** The number of instances that were unwell. */
   unwell: number
 }
 
@@ -75,8 +85,8 @@ export interface Rules {
   /** No process may be lost or unwell. */
   isStrict?: boolean | undefined
   consumersMin?: number | undefined
-  /** From an earlier verdict on the same write. The roster forgets old processes. */
-  habits?: Habit[] | undefined
+  /** From an earlier verdict on the same write. Nodes forget old processes. */
+  habits?: Baseline[] | undefined
 }
 
 export interface Facts {
@@ -96,12 +106,13 @@ export const verdictResults = ['good', 'bad', 'unknown'] as const
 
 export const badCauses = ['rejected', 'failed', 'restarts', 'lost', 'vanished', 'unready'] as const
 export const verdictCauses = [
-  ...badCauses, 'replaced', 'doubt', 'late', 'starting', 'incomplete', 'absent', 'ended', 'too-few', 'baking',
+  ...badCauses, 'replaced', 'doubt', 'late', 'starting', 'incomplete', 'absent', 'ended',
+  'too-few', 'baking',
 ] as const
 
 export type VerdictCause = typeof verdictCauses[number]
 
-export interface Finding extends Instance {
+export interface Finding extends InstanceName {
   problem: string
 }
 
@@ -122,15 +133,16 @@ export interface Verdict {
   expected: number
   /** The instances behind `cause`. */
   suspects: Findings
-  /** The instances that have ended since the write, and those that do not count because of an earlier problem. */
+  /** The instances that have ended since the write. */
   ended: Findings
+  /** The instances that do not count because of another problem. */
   ignored: Findings
   gaps: string[]
   /** Processes are reconnecting after the loss of a node or proxy, so a deadline should wait. */
   isReturning: boolean
   /** An undo would restore values that are known to be bad, or would not help. */
   keepsWrite: boolean
-  habits: Habit[]
+  habits: Baseline[]
 }
 
-export const habitsMax = 100
+export const baselinesMax = 100

@@ -9,7 +9,7 @@ import { stepsOf } from '../auth/jwt/steps.ts'
 import { program } from '../support/build.ts'
 import { startIssuer } from '../support/issuer.ts'
 import { matches } from '../support/matches.ts'
-import { ann, clientSecret, MockProvider, type Habits } from '../support/mock-provider.ts'
+import { ann, clientSecret, MockProvider, type Baselines } from '../support/mock-provider.ts'
 import { tempDir } from '../support/temp-dir.ts'
 import { blocksOf } from './code.ts'
 
@@ -29,7 +29,7 @@ async function follow (name: string, url: string): Promise<void> {
 const { groups, ...address } = ann
 const withoutOffline = { scopes_supported: ['openid', 'profile', 'email'] }
 
-const providers: Record<string, Habits> = {
+const providers: Record<string, Baselines> = {
   entra: {
     metadata: { cloud_instance_name: 'microsoftonline.com', revocation_endpoint: undefined },
     hasPublicDevices: true,

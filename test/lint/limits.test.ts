@@ -19,7 +19,7 @@ test('limits new and rewritten folders to 100 columns and 20 branches', async (t
     'new/file.ts', 'plugins/new/file.ts', 'plugins/raft/core/new/file.ts', 'cli/commands/new/file.ts',
     'console/pages/new/file.tsx', 'clients/node/src/new/file.ts', 'tools/new/file.js',
     'cli/writes/file.ts', 'plugins/writes/file.ts', 'plugins/features/delivery/rollouts/file.ts', 'plugins/features/delivery/trials/file.ts',
-    'model/rollout/file.ts', 'model/verdict/watch.ts',
+    'model/rollout/file.ts', 'model/verdict/file.ts',
   ]) {
     t.strictSame(await brokenLimits(file, 100, 20), [], file)
     t.strictSame(await brokenLimits(file, 101, 21), limits, file)
@@ -28,7 +28,7 @@ test('limits new and rewritten folders to 100 columns and 20 branches', async (t
 
 test('limits older folders, tests and benchmarks only to 120 columns', async (t) => {
   for (const file of [
-    'app/file.ts', 'plugins/raft/core/file.ts', 'model/verdict/file.ts', 'cli/commands/agent/file.ts', 'tools/file.js',
+    'app/file.ts', 'plugins/raft/core/file.ts', 'model/json/file.ts', 'cli/commands/agent/file.ts', 'tools/file.js',
     'test/new/file.ts', 'bench/new/file.ts', 'clients/node/test/new/file.ts',
   ]) {
     t.strictSame(await brokenLimits(file, 120, 21), [], file)

@@ -14,7 +14,7 @@ export default [
   'discovery/kubernetes',
   'formats/{backup,config,config/edit,config/parse,config/render}',
   'lib/{disk,pacing}',
-  'model/{json,json/patch,sealed,verdict}',
+  'model/{json,json/patch,sealed}',
   'plugins/{api,auth,connections,discovery,expiry,fairness,feed,feed/moves,http,locks}',
   'plugins/{metrics,queue,raft,retention,storage,tls}',
   'plugins/api/{access,changes,cluster,docs,downloads,errors,health,history,keys,keys/lists,leases,receipts}',

@@ -8,7 +8,7 @@ type Claims = Record<string, unknown>
 type Answer = [status: number, body: object]
 
 /** The ways in which real providers differ, according to their documentation and the reports of their users. */
-export interface Habits {
+export interface Baselines {
   /** Replaces fields of the discovery document. */
   metadata?: Claims
   /** The only place in which the provider accepts the secret. It does not decode the header. */
@@ -42,7 +42,7 @@ export const ann = { email: 'ann@example.com', email_verified: true, groups: ['p
 /** An OpenID provider at which the user `ann` agrees to everything. A refresh token is valid once. */
 export class MockProvider {
   readonly issuer: TestIssuer
-  readonly habits: Habits
+  readonly habits: Baselines
   /** The forms of all requests to the token endpoint. */
   readonly tokenRequests: URLSearchParams[] = []
   /** While this is true, the user has not confirmed a device. */
@@ -52,12 +52,12 @@ export class MockProvider {
   /** By code or refresh token. */
   readonly #grants = new Map<string, Grant>()
 
-  private constructor (issuer: TestIssuer, habits: Habits) {
+  private constructor (issuer: TestIssuer, habits: Baselines) {
     this.issuer = issuer
     this.habits = habits
   }
 
-  static async start (t: Test, habits: Habits = {}): Promise<MockProvider> {
+  static async start (t: Test, habits: Baselines = {}): Promise<MockProvider> {
     const issuer = await startIssuer(t)
     const provider = new MockProvider(issuer, habits)
     issuer.metadata = {

@@ -5,14 +5,14 @@ import type { CommandDraft } from '../../../model/types.ts'
 import { offlineParameters, scopeOf } from '../../../plugins/auth/jwt/dialects.ts'
 import { startIssuer } from '../../support/issuer.ts'
 import { matches } from '../../support/matches.ts'
-import { ann, MockProvider, type Habits } from '../../support/mock-provider.ts'
+import { ann, MockProvider, type Baselines } from '../../support/mock-provider.ts'
 import { waitFor } from '../../support/wait-for.ts'
 import { admin, startJwtNode } from './node.ts'
 import { stepsOf } from './steps.ts'
 
 const { node, setIssuer, setRule, whoami } = await startJwtNode(t)
 
-async function register (t: Test, name: string, habits: Habits, settings = {}) {
+async function register (t: Test, name: string, habits: Baselines, settings = {}) {
   const provider = await MockProvider.start(t, habits)
   await setIssuer(name, { ...provider.settings, ...settings })
   await setRule(`group:${name}:payments`, { read: ['acme'] })
@@ -20,7 +20,7 @@ async function register (t: Test, name: string, habits: Habits, settings = {}) {
 }
 
 test('finds the place in which the issuer accepts the secret, and remembers it', async (t) => {
-  const cases: Habits[] = [{ secretPlace: 'header' }, { secretPlace: 'body', metadata: { token_endpoint_auth_methods_supported: undefined } }]
+  const cases: Baselines[] = [{ secretPlace: 'header' }, { secretPlace: 'body', metadata: { token_endpoint_auth_methods_supported: undefined } }]
   for (const habits of cases) {
     const { provider, inBrowser, onDevice, renew } = await register(t, 'secret', habits)
     const session = await renew(await inBrowser())

@@ -4,7 +4,7 @@ import { readinessText, rejectionText } from '../../../../model/consumer.ts'
 import { failingProgramsMax, type FailingProgram, type FailingPrograms } from '../../../../model/failing-program.ts'
 import { Problem } from '../../../../model/problem.ts'
 import { judge } from '../../../../model/verdict/judge.ts'
-import { placesOf } from '../../../../model/verdict/places.ts'
+import { historiesOf } from '../../../../model/verdict/histories.ts'
 import type { Facts, Findings } from '../../../../model/verdict/types.ts'
 import { revisionAt } from '../../../../storage/read/past-catalog.ts'
 import type { Presence } from './attendance.ts'
@@ -73,7 +73,7 @@ export class Failures {
 
   #examine (members: Member[], writes: Write[], moment: Moment): FailingProgram | null {
     const { tenant, tenantId, name } = members[0]!
-    const last = placesOf(members, moment.now).places.map((place) => place.at(-1) as Member)
+    const last = historiesOf(members, moment.now).histories.map((history) => history.at(-1) as Member)
     const rejecting = last.filter((each) => each.end === undefined && rejectsCommitted(each))
     const failed = last.filter(hasFailed)
     const unready = last.filter((each) => staysUnready(each, moment.now) && !rejectsCommitted(each))

@@ -7,7 +7,7 @@ import type { Rollout } from '../../../../model/rollout-record.ts'
 import { decideLastWrite, type LastWriteVerdicts } from '../../../../model/rollout/decide.ts'
 import { shortText, type Failure } from '../../../../model/rollout/reasons.ts'
 import type { WriteDraft } from '../../../../model/types.ts'
-import type { Habit, Verdict } from '../../../../model/verdict/types.ts'
+import type { Baseline, Verdict } from '../../../../model/verdict/types.ts'
 import { Watch } from '../../../../model/verdict/watch.ts'
 import { planUndo } from '../../../../storage/plan/undo.ts'
 import { readWholeWrite } from '../../../../storage/plan/whole-write.ts'
@@ -31,7 +31,7 @@ export class LastWriteRun {
   readonly #context: RolloutContext
   readonly #term: number
   readonly #watch: Watch
-  #habits: Habit[] | undefined
+  #habits: Baseline[] | undefined
   #lookAt = 0
   /** The ids of the guarded tenants that the undo would change, as of one state of the guards. */
   #reached: { guards: Guards, holders: Set<number> } | undefined

@@ -19,7 +19,7 @@ import { finishedRollout } from '../proposals/stages.ts'
 import {
   abortAtOnceWrite, abortWrite, assertApplied, finalWrite, stageWrite, stepWrite,
 } from '../proposals/step-writes.ts'
-import type { Habits, TrialView } from '../trials/trial-view.ts'
+import type { Baselines, TrialView } from '../trials/trial-view.ts'
 import { Audiences } from './audiences/audiences.ts'
 import type { Budget } from './budget.ts'
 import type { RolloutContext } from './context.ts'
@@ -52,7 +52,7 @@ export class RolloutRun {
   /** As of the start of the last look, or of the last own step. */
   #record: ProposalRecord
   #lookAt = 0
-  #habits: Habits = new Map()
+  #baselines: Baselines = new Map()
   /** The freeze that holds the rollout, as of one list of freezes. */
   #frozen: { list: unknown, freeze: Freeze | undefined } | undefined
   /** See `nextLook`. */
@@ -126,7 +126,7 @@ export class RolloutRun {
     try {
       if (this.#record.rollout!.trial === undefined || isRestored) return null
       const view = await this.#context.viewTrial(this.#record)
-      this.#habits = view.keepHabits(this.#habits)
+      this.#baselines = view.keepBaselines(this.#baselines)
       const trial = view.fillPlaces()
       if (trial !== null) await this.#storePlaces(trial)
       // A move that must wait stays in the view, so that its process counts as late, and the loss

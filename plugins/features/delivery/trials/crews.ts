@@ -4,9 +4,10 @@
  */
 import { groupBy } from '../../../../lib/group-by.ts'
 import { partsOf, trialLimits, type Trial, type UntriedCause } from '../../../../model/trial.ts'
-import { partiesOf } from '../../../../model/verdict/parties.ts'
-import { absentMs, examine, isCrash, type Program } from '../../../../model/verdict/program.ts'
-import type { Habit, Process } from '../../../../model/verdict/types.ts'
+import { isCrash } from '../../../../model/verdict/estimates.ts'
+import { examineProgram, groupByProgram, type Program } from '../../../../model/verdict/programs.ts'
+import { failureMs } from '../../../../model/verdict/states.ts'
+import type { Baseline, Process } from '../../../../model/verdict/types.ts'
 import { stuckMs } from '../consumers/facts.ts'
 import type { Member } from '../consumers/members.ts'
 
@@ -27,7 +28,7 @@ export interface TrialPlace {
   unit: Unit | undefined
 }
 
-/** The processes of one program that count together. See `partiesOf`. */
+/** The processes of one program that count together. See `groupByProgram`. */
 export interface Crew {
   /** Not unique: a program whose processes have several owners can have several crews. */
   program: string
@@ -56,7 +57,7 @@ export interface Crew {
   /** No process runs, and the trial cannot be the cause of the goodbyes. */
   isScaledToZero: boolean
   /** Has `lifeMs` and `saysGoodbye` only if the processes usually end by themselves. */
-  habit: Omit<Habit, 'program'>
+  baseline: Omit<Baseline, 'program'>
 }
 
 export interface Reached {
@@ -71,8 +72,8 @@ export interface Reached {
  * @param startedAt the start of the trial on the clock of the members
  */
 export function crewsOf (reached: Reached, trial: Trial | undefined, startedAt: number): Crew[] {
-  const parties = partiesOf(reached.members, startedAt)
-  const crews = parties.map((members) => crewOf(members, reached, startedAt))
+  const grouped = groupByProgram(reached.members, startedAt)
+  const crews = grouped.map((members) => crewOf(members, reached, startedAt))
   if (trial === undefined) return crews
 
   for (const [program, ownCrews] of groupBy(crews, (crew) => crew.program)) {
@@ -130,7 +131,7 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
   const units = unitsOf(members)
   const fit = [...units.values()].filter((unit) => isRunning(unit) && !excluded.has(unit.pick))
 
-  const habit = habitOf(members, examined, startedAt, now)
+  const baseline = baselineOf(members, examined, startedAt, now)
   const others = control.filter(({ sentTrial }) => sentTrial === undefined)
   const isNewlyUnready = ({ probe }: Member): boolean => (
     probe?.state === 'unready' && probe.unreadyAt > now - stuckMs)
@@ -146,9 +147,9 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
     lacksController: areMissing(workloads) || areMissing(spares),
     isReconnecting: running.length === 0 && expectsReturn(examined, now),
     mayRecover: fit.length === 0 && running.some(isNewlyUnready),
-    isDisturbed: hasFailures(others, startedAt, habit),
+    isDisturbed: hasFailures(others, startedAt, baseline),
     isScaledToZero: running.length === 0 && haveLeftTogether(members, startedAt),
-    habit,
+    baseline,
   }
 }
 
@@ -166,9 +167,9 @@ function isInControlGroup ({ end, sentTrial, isOpening }: Member): boolean {
 function untriedOf (
   running: Member[], examined: Program | null, oversized: ReadonlySet<Member>
 ): Crew['untried'] {
-  const inUnwellPlace = new Set<Process>()
-  for (const { process, wasUnwell } of examined?.standings ?? []) {
-    if (wasUnwell) inUnwellPlace.add(process)
+  const unwell = new Set<Process>()
+  for (const { process, wasUnwell } of examined?.statuses ?? []) {
+    if (wasUnwell) unwell.add(process)
   }
 
   function causeOf (member: Member): UntriedCause | undefined {
@@ -177,7 +178,7 @@ function untriedOf (
     // Only a library that supports trials sends a pick.
     if (member.pick === undefined) return 'library'
     if (oversized.has(member)) return 'too-large'
-    if (member.wasUnwell || inUnwellPlace.has(member)) return 'unwell'
+    if (member.wasUnwell || unwell.has(member)) return 'unwell'
     return undefined
   }
 
@@ -195,17 +196,17 @@ function untriedOf (
  * Each source can lack the evidence. The control group loses the processes of the picked places at
  * the start of the trial, and the rosters forget the earlier ends.
  */
-function habitOf (
+function baselineOf (
   members: Member[], examinedNow: Program | null, startedAt: number, now: number
-): Crew['habit'] {
+): Crew['baseline'] {
   const earlier = members.filter((member) => wasInControlGroupAt(member, startedAt))
-  // A program that was between two runs has a habit only as of its last start.
+  // A program that was between two runs has a baseline only as of its last start.
   const lastStart = earlier.reduce((last, member) => Math.max(last, member.startedAt), -Infinity)
-  const habitAtStart = examineAt(earlier, startedAt, now)?.habit ??
-    examineAt(earlier, lastStart, now)?.habit
-  const habit = habitAtStart?.lifeMs === undefined ? examinedNow?.habit : habitAtStart
-  if (habit?.lifeMs === undefined) return { unwell: 0 }
-  return { unwell: 0, lifeMs: habit.lifeMs, saysGoodbye: habit.saysGoodbye ?? false }
+  const atStart = examineAt(earlier, startedAt, now)?.baseline ??
+    examineAt(earlier, lastStart, now)?.baseline
+  const baseline = atStart?.lifeMs === undefined ? examinedNow?.baseline : atStart
+  if (baseline?.lifeMs === undefined) return { unwell: 0 }
+  return { unwell: 0, lifeMs: baseline.lifeMs, saysGoodbye: baseline.saysGoodbye ?? false }
 }
 
 function wasInControlGroupAt (member: Member, time: number): boolean {
@@ -217,7 +218,7 @@ function wasInControlGroupAt (member: Member, time: number): boolean {
 /** Returns true if a well process is reconnecting, and could then get the trial. */
 function expectsReturn (examined: Program | null, now: number): boolean {
   if (examined === null) return false
-  return examined.standings.some(({ process, wasUnwell }) => {
+  return examined.statuses.some(({ process, wasUnwell }) => {
     const { end, pick } = process as Member
     if (wasUnwell || pick === undefined || end === undefined) return false
     return end.how === 'missing' || now < end.awaitedUntil
@@ -225,11 +226,11 @@ function expectsReturn (examined: Program | null, now: number): boolean {
 }
 
 /** Returns true if there is a crash or an unready process for every four that have stayed well. */
-function hasFailures (members: Member[], since: number, { lifeMs }: Crew['habit']): boolean {
+function hasFailures (members: Member[], since: number, { lifeMs }: Crew['baseline']): boolean {
   function hasFailed (member: Member): boolean {
     const { end, probe } = member
     // The probes of two processes notice an outage at different times.
-    if (end === undefined) return probe !== undefined && probe.unreadyAt > since - absentMs
+    if (end === undefined) return probe !== undefined && probe.unreadyAt > since - failureMs
     const isUnusualLoss = end.how === 'lost' && (lifeMs === undefined || isCrash(member))
     return end.at > since && (end.how === 'failed' || isUnusualLoss)
   }
@@ -244,9 +245,9 @@ function haveLeftTogether (members: Member[], since: number): boolean {
   const left = members.filter(({ end }) => end?.how === 'left' && end.at > since)
   if (left.some(({ trialAt }) => trialAt === undefined)) return true
   const lastAt = left.reduce((last, { end }) => Math.max(last, end!.at), since)
-  const last = left.filter(({ end }) => end!.at > lastAt - absentMs)
+  const last = left.filter(({ end }) => end!.at > lastAt - failureMs)
   const triedMs = last.map(({ end, trialAt }) => end!.at - trialAt!).sort((a, b) => a - b)
-  return triedMs.length > 1 && triedMs.at(-1)! - triedMs[0]! > absentMs
+  return triedMs.length > 1 && triedMs.at(-1)! - triedMs[0]! > failureMs
 }
 
 /** Examines a program as for a write at `writtenAt`. Returns null if no process had ended then. */
@@ -255,7 +256,7 @@ function examineAt (processes: Member[], writtenAt: number, now: number): Progra
     end !== undefined && Math.min(end.at, now) <= writtenAt)
   if (!processes.some(hadEnded)) return null
   const facts = { now, writtenAt, isRepeat: false, processes, gaps: [] }
-  return examine(processes, facts, { bakeMs: 0, watchedMs: 0 })
+  return examineProgram(processes, facts, { bakeMs: 0, watchedMs: 0 })
 }
 
 function unitsOf (members: Member[]): Map<string, Unit> {

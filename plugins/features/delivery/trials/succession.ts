@@ -1,7 +1,8 @@
 /* Fills the places whose processes have ended. */
 import { trialLimits } from '../../../../model/trial.ts'
-import { placesOf, surgeMs } from '../../../../model/verdict/places.ts'
-import { absentMs, isCrash } from '../../../../model/verdict/program.ts'
+import { isCrash, surgeMs } from '../../../../model/verdict/estimates.ts'
+import { historiesOf } from '../../../../model/verdict/histories.ts'
+import { failureMs } from '../../../../model/verdict/states.ts'
 import type { Process } from '../../../../model/verdict/types.ts'
 import type { Member } from '../consumers/members.ts'
 import { isRunning, type Crew, type TrialPlace, type Unit } from './crews.ts'
@@ -18,7 +19,7 @@ export function isAbandoned ({ unit }: Pick<TrialPlace, 'unit'>, now: number): b
   const { end } = unit.head
   // A missing process was on a node that is down, and may still run.
   if (end === undefined || end.how === 'missing') return false
-  return now >= Math.max(end.awaitedUntil, end.quietSince + absentMs)
+  return now >= Math.max(end.awaitedUntil, end.quietSince + failureMs)
 }
 
 /**
@@ -130,14 +131,14 @@ function firstTrialAt ({ places, units }: Crew): number | undefined {
 }
 
 /**
- * Maps each process to the last one in its place, as the verdict sees it. A successor can have
+ * Maps each process to the last one of its instance, as the verdict sees it. A successor can have
  * started before the end of the process that it replaces.
  */
 function successorsIn ({ units }: Crew, startedAt: number): Map<Process, Process> {
   const heads = [...units.values()].map(({ head }) => head)
   const successors = new Map<Process, Process>()
-  for (const place of placesOf(heads, startedAt).places) {
-    for (const process of place) successors.set(process, place.at(-1)!)
+  for (const history of historiesOf(heads, startedAt).histories) {
+    for (const process of history) successors.set(process, history.at(-1)!)
   }
   return successors
 }

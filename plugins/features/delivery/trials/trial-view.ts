@@ -3,7 +3,7 @@ import { isStageOf, type Retry, type Stage } from '../../../../model/rollout-rec
 import type { Setback } from '../../../../model/rollout/facts.ts'
 import { partsOf, trialPartOf, type Trial } from '../../../../model/trial.ts'
 import { judge } from '../../../../model/verdict/judge.ts'
-import type { Findings, Habit, Process, Verdict } from '../../../../model/verdict/types.ts'
+import type { Findings, Baseline, Process, Verdict } from '../../../../model/verdict/types.ts'
 import type { Timing } from '../../../../model/verdict/watch.ts'
 import type { Member, Members } from '../consumers/members.ts'
 import { crewsOf, isRunning, type Crew, type Reached, type TrialPlace, type Unit } from './crews.ts'
@@ -17,7 +17,7 @@ export interface TrialFacts extends Members, Reached {
 }
 
 /** By program and owner. */
-export type Habits = Map<string, Crew['habit']>
+export type Baselines = Map<string, Crew['baseline']>
 
 /** A younger process can be about to replace another one, so a retry does not count it. */
 const overlapMs = 10_000
@@ -82,12 +82,12 @@ export class TrialView {
    * Restores the habits that an earlier view has found, because the rosters forget old processes.
    * Returns the habits for the next view.
    */
-  keepHabits (earlier: Habits): Habits {
-    const habits: Habits = new Map()
+  keepBaselines (earlier: Baselines): Baselines {
+    const habits: Baselines = new Map()
     for (const crew of this.crews.filter(hasPlaces)) {
       const key = JSON.stringify([crew.program, crew.sample.owner])
-      if (crew.habit.lifeMs === undefined) crew.habit = earlier.get(key) ?? crew.habit
-      habits.set(key, crew.habit)
+      if (crew.baseline.lifeMs === undefined) crew.baseline = earlier.get(key) ?? crew.baseline
+      habits.set(key, crew.baseline)
     }
     return habits
   }
@@ -100,11 +100,11 @@ export class TrialView {
   /** Judges the processes that have, or have had, the trial. */
   judge (rules: Timing, tried = this.crews.filter(hasPlaces)): Verdict {
     const processes: Process[] = []
-    const habits: Habit[] = []
+    const habits: Baseline[] = []
     for (const [at, crew] of tried.entries()) {
       // Each crew counts for itself, so the verdict must see it as a program of its own.
       const program = String(at)
-      habits.push({ ...crew.habit, program })
+      habits.push({ ...crew.baseline, program })
       for (const place of crew.places) processes.push(...this.#processesOf(crew, place, program))
     }
     const { now, gaps, isReturning = false } = this.#facts
@@ -295,9 +295,9 @@ function hasPlaces ({ places }: Crew): boolean {
 }
 
 /** Returns true if the canaries of a crew have said goodbye for a cause other than the values. */
-function hasEndedNormally ({ places, free, habit, isScaledToZero }: Crew): boolean {
+function hasEndedNormally ({ places, free, baseline, isScaledToZero }: Crew): boolean {
   if (places.some(({ unit }) => unit?.head.end!.how !== 'left')) return false
-  if (isScaledToZero || habit.saysGoodbye === true) return true
+  if (isScaledToZero || baseline.saysGoodbye === true) return true
   return places.every(({ unit }) => {
     const { end, trial, isSpare } = unit!.head
     if (isSpare === true && end!.by === 'request') return true

@@ -5,7 +5,7 @@ import {
 } from '../../../../../model/rollout-record.ts'
 import type { Advance, Judged, Setback } from '../../../../../model/rollout/facts.ts'
 import type { Pause } from '../../../../../model/rollout/reasons.ts'
-import type { Instance } from '../../../../../model/verdict/types.ts'
+import type { InstanceName } from '../../../../../model/verdict/types.ts'
 import type { Timing } from '../../../../../model/verdict/watch.ts'
 import type { Overrides } from '../../proposals/stages.ts'
 
@@ -36,7 +36,9 @@ export interface StageStart extends Advance {
   overrides?: Overrides
 }
 
-export function healthTargetOf (stage: Stage, tenant: string, instances: Instance[]): HealthTarget {
+export function healthTargetOf (
+  stage: Stage, tenant: string, instances: InstanceName[]
+): HealthTarget {
   const programs = new Map<string, string[]>()
   for (const [name, own] of groupBy(instances, (each) => each.name)) {
     programs.set(name, own.map(({ instance }) => instance))

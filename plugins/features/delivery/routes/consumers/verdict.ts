@@ -3,7 +3,7 @@ import type { TypeBoxTypeProvider } from '@fastify/type-provider-typebox'
 import { Type } from '../../../../../lib/schema-type.ts'
 import { collectionBytesMax } from '../../../../../model/names.ts'
 import { Problem } from '../../../../../model/problem.ts'
-import { habitsMax, verdictCauses, verdictResults } from '../../../../../model/verdict/types.ts'
+import { baselinesMax, verdictCauses, verdictResults } from '../../../../../model/verdict/types.ts'
 import { readChange } from '../../../../../storage/read/history.ts'
 import { timestampOf } from '../../../../../storage/rows/change.ts'
 import { scopeOf } from '../../consumers/inquiries.ts'
@@ -22,7 +22,7 @@ const habits = Type.Array(Type.Object({
   saysGoodbye: Type.Optional(Type.Boolean()),
   unwell: Type.Integer({ minimum: 0, examples: [0] }),
 }, { additionalProperties: false }), {
-  maxItems: habitsMax,
+  maxItems: baselinesMax,
   description: 'How the programs ended before the write. Send the value of the last response with the next request, because nodes forget old instances.',
 })
 
