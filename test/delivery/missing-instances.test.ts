@@ -1,6 +1,6 @@
 import { test } from 'tap'
 import { judge } from '../../model/verdict/judge.ts'
-import { Attendance } from '../../plugins/features/delivery/consumers/attendance.ts'
+import { ProcessList } from '../../plugins/features/delivery/consumers/process-list.ts'
 import { Recorder } from '../../plugins/features/delivery/consumers/recorder.ts'
 import { Rosters } from '../../plugins/features/delivery/consumers/rosters.ts'
 import { matches } from '../support/matches.ts'
@@ -35,7 +35,7 @@ function scene () {
     const copy = new Rosters(() => 1000, () => time + offsetMs, isMember)
     copy.merge(JSON.parse(JSON.stringify(rosters.deltas({}).deltas)), offsetMs)
     const responding = new Set([...up.values()].map(({ roster }) => copy.get(roster.id)!))
-    return await new Attendance(copy, responding, isMember, time + offsetMs).list(() => true)
+    return await new ProcessList(copy, responding, isMember, time + offsetMs).list(() => true)
   }
 
   const states = async () => Object.fromEntries((await presences()).map(({ key, end }) => [key, end?.how ?? 'running']))

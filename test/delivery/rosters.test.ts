@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises'
 import { test } from 'tap'
-import { Attendance } from '../../plugins/features/delivery/consumers/attendance.ts'
+import { ProcessList } from '../../plugins/features/delivery/consumers/process-list.ts'
 import { Exchange } from '../../plugins/features/delivery/consumers/exchange.ts'
 import { Inquiries } from '../../plugins/features/delivery/consumers/inquiries.ts'
 import { Recorder } from '../../plugins/features/delivery/consumers/recorder.ts'
@@ -18,8 +18,8 @@ function setUp (placesMax = 100_000) {
   const report = (streamKey: string, fields: object = {}, owner = 'fleet') => recorder.report({
     name: 'web', instance: streamKey, streamKey, tenants: [1], revision: 1, inherit: false, intervalSeconds: 5, ...fields,
   }, owner, () => true)
-  const attendance = () => new Attendance(rosters, new Set([recorder.roster]), () => true, now())
-  return { clock, now, rosters, recorder, report, attendance }
+  const processList = () => new ProcessList(rosters, new Set([recorder.roster]), () => true, now())
+  return { clock, now, rosters, recorder, report, processList }
 }
 
 test('keeps the processes of small owners beside one that invents many', async (t) => {
@@ -61,10 +61,10 @@ test('passes a roster on in pages, and converts its times', async (t) => {
 })
 
 test('waits for a process while those return that were cut with it', async (t) => {
-  const { clock, recorder, attendance } = setUp()
+  const { clock, recorder, processList } = setUp()
   const cutAt = clock.now
   const open = (key: string) => recorder.openStream(key, [1], 'fleet')
-  const awaitedMs = (key: string) => attendance().cutOf(key, 0)!.awaitedUntil - cutAt
+  const awaitedMs = (key: string) => processList().cutOf(key, 0)!.awaitedUntil - cutAt
   for (let at = 0; at < 1000; at++) open(`web-${at}`)(true)
   t.equal(awaitedMs('web-999'), 8000)
   clock.now += 60_000
@@ -75,13 +75,13 @@ test('waits for a process while those return that were cut with it', async (t) =
 })
 
 test('does not count the time in which the node has stood still', async (t) => {
-  const { clock, recorder, report, attendance } = setUp()
+  const { clock, recorder, report, processList } = setUp()
   const endAfter = async (...steps: number[]) => {
     for (const ms of steps) {
       clock.now += ms
       recorder.sweep()
     }
-    return (await attendance().list(() => true))[0]!.end?.how
+    return (await processList().list(() => true))[0]!.end?.how
   }
   report('web')
   t.equal(await endAfter(60_000, 4000, 4000, 4000), undefined)
@@ -89,14 +89,14 @@ test('does not count the time in which the node has stood still', async (t) => {
 })
 
 test('takes a process with a new identity for the same process', async (t) => {
-  const { clock, recorder, report, attendance } = setUp()
+  const { clock, recorder, report, processList } = setUp()
   report('1 id old', { instance: 'web-1', identity: 'old' })
   for (let step = 0; step < 5; step++) {
     clock.now += 4000
     report('1 id new', { instance: 'web-1', identity: 'new' })
     recorder.sweep()
   }
-  t.strictSame((await attendance().list(() => true)).map(({ key, startedAt }) => [key, startedAt]), [['1 id new', 1_000_000]])
+  t.strictSame((await processList().list(() => true)).map(({ key, startedAt }) => [key, startedAt]), [['1 id new', 1_000_000]])
 })
 
 test('knows by when the node had a revision', async (t) => {
@@ -106,14 +106,14 @@ test('knows by when the node had a revision', async (t) => {
 })
 
 test('gives no more time for the returns of another tenant, or of one process', async (t) => {
-  const { clock, recorder, attendance } = setUp()
+  const { clock, recorder, processList } = setUp()
   const cutAt = clock.now
   recorder.openStream('dead', [1], 'fleet')(true)
   for (let at = 0; at < 1000; at++) recorder.openStream(`other-${at}`, [2], 'other')(true)
   for (let at = 0; at < 1000; at++, clock.now++) recorder.openStream('restless', [1], 'fleet')(true)
   clock.now += 60_000
   for (let at = 0; at < 1000; at++) recorder.openStream(`other-${at}`, [2], 'other')
-  t.equal(attendance().cutOf('dead', 0)!.awaitedUntil, cutAt + 8000)
+  t.equal(processList().cutOf('dead', 0)!.awaitedUntil, cutAt + 8000)
 })
 
 test('forgets an earlier run of a node for good', async (t) => {
@@ -179,7 +179,7 @@ test('knows the trial of a process after moves between nodes', async (t) => {
     return end
   }
   async function seen (): Promise<unknown> {
-    const [presence] = await new Attendance(rosters, new Set([a.roster, b.roster]), () => true, now()).list(() => true)
+    const [presence] = await new ProcessList(rosters, new Set([a.roster, b.roster]), () => true, now()).list(() => true)
     return [presence!.sentTrial, presence!.trialAt]
   }
   const endOnA = open(a, '1.5')
@@ -213,8 +213,8 @@ test('keeps the time since which a process is unready when it moves to another n
     }, 'fleet', () => true)
   }
   const probe = async () => {
-    const attendance = new Attendance(rosters, new Set([recorder.roster, other.roster]), () => true, now())
-    return (await attendance.list(() => true)).find(({ key }) => key === 'a')!.probe
+    const processList = new ProcessList(rosters, new Set([recorder.roster, other.roster]), () => true, now())
+    return (await processList.list(() => true)).find(({ key }) => key === 'a')!.probe
   }
   report('without a probe')
   reportAt(1_001_000, recorder, 'unready')

@@ -2,7 +2,7 @@ import t from 'tap'
 import type { NewEvent } from '../../model/proposal-record.ts'
 import type { Member } from '../../plugins/features/delivery/consumers/members.ts'
 import { exposureOf } from '../../plugins/features/delivery/rollouts/exposure.ts'
-import type { Crew } from '../../plugins/features/delivery/trials/crews.ts'
+import type { ReachedProgram } from '../../plugins/features/delivery/trials/programs.ts'
 import { TrialView } from '../../plugins/features/delivery/trials/trial-view.ts'
 import { culpritOf, exposureText, instanceLabel } from '../../presentation/caught.ts'
 import { run } from '../app/command.ts'
@@ -111,7 +111,7 @@ t.test('gives no numbers that would omit an earlier trial, or the instances of a
   t.equal(triedAfter({ type: 'paused', pauseCause: 'restored' }), undefined)
   t.equal(triedAfter({ type: 'retried' }), undefined)
 
-  const [{ free: [last], units }] = view.crews as [Crew]
+  const [{ free: [last], units }] = view.programs as [ReachedProgram]
   const totalWith = (end: Member['end']): number | undefined => {
     const members = [...units.values()].map(({ head }) => head === last!.head ? { ...head, end } : head)
     const facts = { now: view.now, time: Date.now(), gaps: [], members, oversized: new Set<Member>() }

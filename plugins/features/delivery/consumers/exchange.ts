@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { Attendance, graceMs, returnMs } from './attendance.ts'
+import { ProcessList, graceMs, returnMs } from './process-list.ts'
 import { Recorder, type Progress } from './recorder.ts'
 import type { AgedReport, Gap, Reports } from './reports.ts'
 import type { Deltas, Rosters, Versions } from './rosters.ts'
@@ -43,7 +43,7 @@ interface OldAnswer {
 
 /** The answers of all nodes. Nodes appear with their names. */
 export interface Census {
-  attendance: Attendance
+  processList: ProcessList
   reports: AgedReport[]
   /** The nodes that do not respond, and whose processes are unknown. */
   unknown: string[]
@@ -92,14 +92,14 @@ export class Exchange {
       node, name: names.get(node) || node, answer: await this.#pull(node, tenant, wants).catch(() => null),
     })))
     const responding = new Set(answers.flatMap(({ answer }) => rosters.get(answer?.roster ?? '') ?? []))
-    const attendance = new Attendance(rosters, responding, (node) => names.has(node), now())
-    const census: Census = { attendance, reports: [], unknown: [], restarted: new Map(), full: new Map() }
+    const processList = new ProcessList(rosters, responding, (node) => names.has(node), now())
+    const census: Census = { processList, reports: [], unknown: [], restarted: new Map(), full: new Map() }
     for (const { node, name, answer } of answers) {
       if (answer === null) {
         if (!rosters.all.some((roster) => roster.node === node)) census.unknown.push(name)
         continue
       }
-      attendance.addProgress(answer.progress, answer.offsetMs)
+      processList.addProgress(answer.progress, answer.offsetMs)
       census.reports = census.reports.concat(answer.reports)
       census.full.set(name, answer.gaps)
       const blindMs = answer.blindMs ?? this.blindMsOf(rosters.get(answer.roster)!)
@@ -154,7 +154,7 @@ export class Exchange {
   #ownReturnMs (tenant: number): number {
     const { rosters, nodeId, now } = this.#context
     const responding = rosters.all.filter((each) => rosters.closedAt(each) === undefined && each.heardAt > now() - 3000)
-    const missing = new Attendance(rosters, new Set([...responding, this.recorder.roster]), () => true, now())
+    const missing = new ProcessList(rosters, new Set([...responding, this.recorder.roster]), () => true, now())
       .missing((tenants) => tenant === 0 || tenants.includes(tenant))
     const own = missing.filter(({ missingWith }) => missingWith.node === nodeId())
     const blindMs = this.blindMsOf(this.recorder.roster)

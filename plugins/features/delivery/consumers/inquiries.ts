@@ -62,21 +62,21 @@ export class Inquiries {
   async list (query: ConsumerQuery): Promise<ConsumerList> {
     const { exchange, reading, members, now } = this.#context
     const census = await exchange.census(query.tenant, 'reports')
-    const { attendance, unknown, restarted } = census
+    const { processList, unknown, restarted } = census
     const isSelected = selectorOf(query)
     const reports = census.reports.filter(({ tenants }) => isSelected(tenants))
     const time = now()
     for (const report of reports) {
-      const cut = report.stopped ? undefined : attendance.cutOf(report.streamKey ?? '', time - report.ageMs)
+      const cut = report.stopped ? undefined : processList.cutOf(report.streamKey ?? '', time - report.ageMs)
       if (cut !== undefined && cut.awaitedUntil < time) report.lostMs = time - cut.awaitedUntil
     }
     const names = members()
     let answered: Set<string> | undefined
     const isAnswered = (report: Report): boolean => (answered ??= new Set(reports.map(keyOf))).has(keyOf(report))
-    for (const { missingWith, awaitedUntil } of attendance.missing(isSelected, isAnswered)) {
+    for (const { missingWith, awaitedUntil } of processList.missing(isSelected, isAnswered)) {
       const name = names.get(missingWith.node) || missingWith.node
       const remainingMs = Math.max(restarted.get(name) ?? 0, awaitedUntil - time)
-      if (attendance.isClosed(missingWith)) restarted.set(name, remainingMs)
+      if (processList.isClosed(missingWith)) restarted.set(name, remainingMs)
       else if (!unknown.includes(name)) unknown.push(name)
     }
     return { ...await surveyConsumers(reports, reading, query), ...completenessOf(census, query), busy: [] }
@@ -87,7 +87,7 @@ export class Inquiries {
     const writtenAt = timeOf(query)
     const census = await exchange.census(query.tenant, 'progress', query.isLocal ? [nodeId()] : undefined)
     const time = now()
-    const presences = await census.attendance.list(selectorOf(query))
+    const presences = await census.processList.list(selectorOf(query))
     const processes = await processesOf(presences, reading, query, writtenAt)
     return judge({
       now: time,
@@ -103,14 +103,14 @@ export class Inquiries {
     const { exchange, now } = this.#context
     const census = await exchange.census(scope.tenant, 'progress')
     const moment = { now: now(), gaps: gapsOf(completenessOf(census, scope)) }
-    return await this.#failures.find(await census.attendance.list(selectorOf(scope)), moment)
+    return await this.#failures.find(await census.processList.list(selectorOf(scope)), moment)
   }
 
   async members (scope: Scope): Promise<Members> {
     const { exchange, reading, now } = this.#context
     const census = await exchange.census(scope.tenant, 'progress')
     const time = now()
-    const members = await membersOf(await census.attendance.list(selectorOf(scope), true), reading)
+    const members = await membersOf(await census.processList.list(selectorOf(scope), true), reading)
     return { now: time, members, gaps: gapsOf(completenessOf(census, scope)), isReturning: census.restarted.size > 0 }
   }
 }

@@ -6,7 +6,7 @@ import {
 } from '../../../../model/trial.ts'
 import type { Member } from '../consumers/members.ts'
 import type { LeaderContext } from '../proposals/keeper.ts'
-import { isRunning, type Crew, type Unit } from '../trials/crews.ts'
+import { isRunning, type ReachedProgram, type Unit } from '../trials/programs.ts'
 import type { TrialView } from '../trials/trial-view.ts'
 
 /** A process counts as restarting for at most this time. It exceeds the default ready timeout. */
@@ -37,7 +37,8 @@ export class Budget {
    */
   fitWave (record: ProposalRecord, view: TrialView, wanted: Trial): Trial | null {
     const picked = picksOf(wanted)
-    const added = (crew: Crew): Unit[] => crew.free.filter(({ pick }) => picked.has(pick))
+    const added = (program: ReachedProgram): Unit[] => (
+      program.free.filter(({ pick }) => picked.has(pick)))
     this.#reserved.delete(record.id)
     const { fitting, waiting } = this.#sort(view, added)
     if (fitting.size === 0) return null
@@ -47,7 +48,7 @@ export class Budget {
   /** Returns true if all moves of a view fit, and then reserves their room. */
   fitMoves (record: ProposalRecord, view: TrialView): boolean {
     const stored = picksOf(record.rollout!.trial)
-    const moved = ({ places }: Crew): Unit[] => places.flatMap(({ unit }) => (
+    const moved = ({ places }: ReachedProgram): Unit[] => places.flatMap(({ unit }) => (
       unit !== undefined && !stored.has(unit.pick) ? [unit] : []))
     this.#reserved.delete(record.id)
     if (this.#sort(view, moved).waiting.size > 0) return false
@@ -64,7 +65,7 @@ export class Budget {
     const trial = withoutPicks(record.rollout!.withdrawal!, due)
     // The processes that are due restart too, and so take their room first.
     this.#reserve(record, trial)
-    const healthy = ({ places }: Crew): Unit[] => places.flatMap(({ unit }) => (
+    const healthy = ({ places }: ReachedProgram): Unit[] => places.flatMap(({ unit }) => (
       isRunning(unit) && !due.has(unit!.pick) ? [unit!] : []))
     const { fitting } = this.#sort(view, healthy)
     return this.#reserve(record, withoutPicks(trial, fitting))
@@ -77,18 +78,19 @@ export class Budget {
 
   /** Sorts the picks of the units that a step is to restart. */
   #sort (
-    { crews }: TrialView, unitsOf: (crew: Crew) => Unit[]
+    { programs }: TrialView, unitsOf: (program: ReachedProgram) => Unit[]
   ): { fitting: Set<string>, waiting: Set<string> } {
     this.#forget()
     const trials = this.#trials()
     const fitting = new Set<string>()
     const waiting = new Set<string>()
-    for (const crew of crews) {
-      const units = unitsOf(crew)
+    for (const program of programs) {
+      const units = unitsOf(program)
       if (units.length === 0) continue
-      const running = [...crew.units.values()].filter((unit) => isRunning(unit) && !isSpare(unit))
-      const restarting = this.#restartingOf(running, partsByPick(trials, crew.program))
-      const size = Math.max(running.length, crew.places.length + crew.free.length)
+      const running = [...program.units.values()]
+        .filter((unit) => isRunning(unit) && !isSpare(unit))
+      const restarting = this.#restartingOf(running, partsByPick(trials, program.id))
+      const size = Math.max(running.length, program.places.length + program.free.length)
       let room = quarterOf(size) - restarting.size
       for (const unit of units) {
         // A process that is already restarting takes no further room.
@@ -158,10 +160,10 @@ function isRestarting (member: Member, given: string[]): boolean {
   return lacksPart || confirmed.some((part) => !given.includes(part))
 }
 
-function partsByPick (trials: Map<number, Trial>, program: string): Map<string, string[]> {
+function partsByPick (trials: Map<number, Trial>, programId: string): Map<string, string[]> {
   const parts = new Map<string, string[]>()
   for (const [id, trial] of trials) {
-    for (const pick of trial.places[program]?.map(currentPickOf) ?? []) {
+    for (const pick of trial.places[programId]?.map(currentPickOf) ?? []) {
       parts.set(pick, [...parts.get(pick) ?? [], trialPartOf(id, trial)])
     }
   }

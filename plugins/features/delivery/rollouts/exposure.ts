@@ -6,7 +6,7 @@ import type { ProposalEvent, ProposalRecord } from '../../../../model/proposal-r
 import { shortText } from '../../../../model/rollout/reasons.ts'
 import { partsOf, picksOf, type Trial } from '../../../../model/trial.ts'
 import type { Member } from '../consumers/members.ts'
-import type { Crew } from '../trials/crews.ts'
+import type { ReachedProgram } from '../trials/programs.ts'
 import type { TrialView } from '../trials/trial-view.ts'
 import { ringStagesOf } from './queries.ts'
 
@@ -21,16 +21,16 @@ type Failure = Pick<Canary, 'failure' | 'reason'>
 export function exposureOf (
   record: ProposalRecord, view: TrialView, time: number
 ): Exposure | undefined {
-  const { trial, crews, isIncomplete, part } = view
+  const { trial, programs, isIncomplete, part } = view
   // The overrides of a ring reach instances without a trial.
   if (trial === undefined || ringStagesOf(record).length > 0) return undefined
   // Other instances can have had the values in an earlier trial.
   if (record.events.some(endsTrial)) return undefined
 
-  const canaries = crews.flatMap((crew) => canariesOf(crew, part!))
+  const canaries = programs.flatMap((program) => canariesOf(program, part!))
   // The record also has the places whose process no node knows.
   const tried = Math.max(canaries.length, picksOf(trial).size)
-  const others = crews.flatMap(othersOf)
+  const others = programs.flatMap(othersOf)
   const isTotalKnown = !isIncomplete && !others.some(({ isWorkload }) => isWorkload)
 
   // The readers of a rollout have rights for the names at its start.
@@ -57,7 +57,7 @@ function rankOf ({ failure }: Canary): number {
 }
 
 /** The processes of one place count as one instance if they have the same name. */
-function canariesOf ({ places, units }: Crew, part: string): Canary[] {
+function canariesOf ({ places, units }: ReachedProgram, part: string): Canary[] {
   const canaries: Canary[] = []
   for (const { picks } of places) {
     const byName = new Map<string, Canary>()
@@ -73,7 +73,7 @@ function canariesOf ({ places, units }: Crew, part: string): Canary[] {
 }
 
 /** Returns the running instances that have never had the values. */
-function othersOf ({ places, free, untried, represented }: Crew): Member[] {
+function othersOf ({ places, free, untried, represented }: ReachedProgram): Member[] {
   const picks = new Set<string | undefined>(places.flatMap((place) => place.picks))
   const unpicked = [...free.map(({ head }) => head), ...untried.map(({ member }) => member)]
   return [...unpicked.filter(({ pick }) => !picks.has(pick)), ...represented]

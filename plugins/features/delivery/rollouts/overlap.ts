@@ -34,12 +34,12 @@ export async function waitsForWithdrawal (
   { database, viewTrial }: RolloutContext, record: ProposalRecord
 ): Promise<boolean> {
   if (isUnderWay(record)) return false
-  const programs = new Set([...database.proposals.withdrawing.values()]
+  const withdrawing = new Set([...database.proposals.withdrawing.values()]
     .filter(({ tenants }) => areRelated(tenants, record.tenants))
     .flatMap(({ rollout }) => Object.keys(rollout!.withdrawal!.places)))
-  if (programs.size === 0) return false
-  const { crews, gaps } = await viewTrial(record)
-  return gaps.length > 0 || crews.some(({ program }) => programs.has(program))
+  if (withdrawing.size === 0) return false
+  const { programs, gaps } = await viewTrial(record)
+  return gaps.length > 0 || programs.some(({ id }) => withdrawing.has(id))
 }
 
 function startsAttempt ({ type }: ProposalEvent): boolean {

@@ -4,7 +4,7 @@ import { partsOf, picksOf, type Trial } from '../../../../model/trial.ts'
 import { readProposalContent } from '../../../../storage/read/proposals.ts'
 import type { Member } from '../consumers/members.ts'
 import { assertApplied, stepWrite } from '../proposals/step-writes.ts'
-import { isRunning, type Crew, type Unit } from '../trials/crews.ts'
+import { isRunning, type ReachedProgram, type Unit } from '../trials/programs.ts'
 import { canHideWrite } from '../trials/effects.ts'
 import type { TrialView } from '../trials/trial-view.ts'
 import type { Budget } from './budget.ts'
@@ -77,13 +77,13 @@ export class WithdrawalRun {
 }
 
 /** Returns the picks that lose the trial at once, because their restart does no further harm. */
-function duePicksOf (trial: Trial, { crews, gaps, part }: TrialView): Set<string> {
+function duePicksOf (trial: Trial, { programs, gaps, part }: TrialView): Set<string> {
   const hasGaps = gaps.length > 0
   // A process that seems gone may be on a node about which nothing is known.
   const due = hasGaps ? new Set<string>() : picksOf(trial)
-  for (const crew of crews) {
-    const isBroken = isMostlyBroken(crew, part!)
-    for (const { unit } of crew.places) {
+  for (const program of programs) {
+    const isBroken = isMostlyBroken(program, part!)
+    for (const { unit } of program.places) {
       if (unit === undefined || unit.head.end?.how === 'missing') continue
       if (isBroken || !runsWith(unit, part!)) due.add(unit.pick)
       else due.delete(unit.pick)
@@ -93,7 +93,7 @@ function duePicksOf (trial: Trial, { crews, gaps, part }: TrialView): Set<string
 }
 
 /** Most processes have failed with the values, so the others probably will. */
-function isMostlyBroken ({ places, free, untried }: Crew, part: string): boolean {
+function isMostlyBroken ({ places, free, untried }: ReachedProgram, part: string): boolean {
   const broken = places.filter(({ unit }) => unit !== undefined && hasFailed(unit.head, part))
   return 2 * broken.length > places.length + free.length + untried.length
 }

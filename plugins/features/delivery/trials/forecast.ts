@@ -9,8 +9,8 @@ import {
   partsOf, programsListedMax, type InstanceState, type UntriedCause,
 } from '../../../../model/trial.ts'
 import type { Member } from '../consumers/members.ts'
-import { controllerGapOf, countSpares, type Crew } from './crews.ts'
-import { cheapCrewsOf, crewsOfStage } from './stage-scope.ts'
+import { controllerGapOf, countSpares, type ReachedProgram } from './programs.ts'
+import { cheapProgramsOf, programsOfStage } from './stage-scope.ts'
 import type { TrialView } from './trial-view.ts'
 import {
   holdSecondsOf, nextWave, type Goal, type Size, type Wave,
@@ -64,11 +64,11 @@ export interface ShownForecast extends Forecast {
   gaps: string[]
 }
 
-/** One crew while the forecast plays the rollout. */
+/** One program while the forecast plays the rollout. */
 interface Row extends Size {
-  crew: Crew
+  program: ReachedProgram
   spares: number
-  /** The first stage with a ring that contains the crew. Undefined if only trials reach it. */
+  /** The first stage with a ring that contains the program. Undefined if only trials reach it. */
   ringStage: Stage | undefined
   /** The value of `picked` at the end of each stage so far. */
   pickedByStage: number[]
@@ -84,12 +84,13 @@ export async function forecastFor (
   const { access, database, trials } = request.server
   if (database.clusterVersion < 4) return undefined
   const view = await trials.preview(request.owner, content)
-  const forecast = forecastOf(view, stages, cheapCrewsOf(database, view))
+  const forecast = forecastOf(view, stages, cheapProgramsOf(database, view))
   // A tenant may have been renamed during the wait for the other nodes.
   const isVisible = ({ tenant }: ProgramNames): boolean => access.of(request).can('read', tenant)
   const programs = forecast.programs.filter(isVisible)
   const untried = forecast.untried.filter(isVisible)
-  const away = view.crews.filter((crew) => crew.lacksController && isVisible(crew.sample))
+  const away = view.programs
+    .filter((program) => program.lacksController && isVisible(program.sample))
   return {
     programs: programs.slice(0, programsListedMax),
     programCount: programs.length,
@@ -102,9 +103,9 @@ export async function forecastFor (
 
 /** Plays the waves with the present processes. */
 function forecastOf (
-  view: TrialView, stages: readonly Stage[], cheap: ReadonlySet<Crew>
+  view: TrialView, stages: readonly Stage[], cheap: ReadonlySet<ReachedProgram>
 ): Forecast {
-  const rows = view.crews.map((crew) => rowOf(crew, stages, cheap.has(crew)))
+  const rows = view.programs.map((program) => rowOf(program, stages, cheap.has(program)))
   // The watch after the last write.
   let seconds = watchSecondsOf(stages) + reportSeconds
   let hasPassed = false
@@ -130,8 +131,8 @@ function forecastOf (
     for (const row of inRing) row.picked = row.size
     if (stage.percent === undefined) return inRing.length > 0
 
-    const included = crewsOfStage(view, stage, stages, cheap)
-    const reached = rows.filter(({ crew }) => included.has(crew))
+    const included = programsOfStage(view, stage, stages, cheap)
+    const reached = rows.filter(({ program }) => included.has(program))
     playWaves(stage.percent, reached, stage.seconds + reportSeconds)
     return reached.some(({ picked }) => picked > 0)
   }
@@ -152,7 +153,7 @@ function forecastOf (
 }
 
 /** Returns the state of each reached instance. */
-export function instancesOf ({ crews, part = '' }: TrialView): Instance[] {
+export function instancesOf ({ programs, part = '' }: TrialView): Instance[] {
   const instances: Instance[] = []
   function add (member: Member, state: InstanceState): void {
     const { tenant, name, instance, probe, end } = member
@@ -161,7 +162,7 @@ export function instancesOf ({ crews, part = '' }: TrialView): Instance[] {
     instances.push({ tenant, name, instance, state, readiness, job, workload, spare })
   }
 
-  for (const { places, free, represented, untried } of crews) {
+  for (const { places, free, represented, untried } of programs) {
     for (const { unit } of places) {
       if (unit !== undefined) add(unit.head, stateOfPicked(unit.head, part))
     }
@@ -177,27 +178,28 @@ export function byName (a: ProgramNames, b: ProgramNames): number {
   return a.name < b.name ? -1 : 1
 }
 
-function rowOf (crew: Crew, stages: readonly Stage[], isCheap: boolean): Row {
-  const containsCrew = ({ name }: { name: string }): boolean => isWithin(crew.sample.tenant, name)
-  const ringStage = stages.find(({ rings }) => rings.some(containsCrew))
-  let size = crew.free.length
+function rowOf (program: ReachedProgram, stages: readonly Stage[], isCheap: boolean): Row {
+  const containsProgram = ({ name }: { name: string }): boolean => (
+    isWithin(program.sample.tenant, name))
+  const ringStage = stages.find(({ rings }) => rings.some(containsProgram))
+  let size = program.free.length
   // The overrides of a ring also reach the processes that cannot get a trial.
-  if (ringStage !== undefined) size += crew.untried.length
+  if (ringStage !== undefined) size += program.untried.length
   // The overrides reach a workload itself, so its spare protects nothing.
-  const spares = ringStage === undefined ? countSpares(crew.free) : 0
-  return { crew, ringStage, size, spares, picked: 0, isCheap, pickedByStage: [] }
+  const spares = ringStage === undefined ? countSpares(program.free) : 0
+  return { program, ringStage, size, spares, picked: 0, isCheap, pickedByStage: [] }
 }
 
 function isDoneByRing ({ ringStage, picked, size }: Row): boolean {
   return ringStage !== undefined && picked >= size
 }
 
-/** Adds up the crews of each program. */
+/** Adds up the rows of each program, which has one for each owner. */
 function triedProgramsOf (rows: Row[], stages: readonly Stage[]): TriedProgram[] {
   const tried = rows.filter(({ size }) => size > 0)
-  const byProgram = groupBy(tried, ({ crew }) => crew.program)
+  const byProgram = groupBy(tried, ({ program }) => program.id)
   return [...byProgram.values()].map((ownRows) => {
-    const { tenant, name } = ownRows[0]!.crew.sample
+    const { tenant, name } = ownRows[0]!.program.sample
     const hasSpare = ownRows.some(({ spares }) => spares > 0)
     return {
       tenant,
@@ -216,15 +218,15 @@ function keepsOthers ({ size, ringStage }: Row): boolean {
   return size > 1 || ringStage !== undefined
 }
 
-function hasProbes ({ crew, ringStage }: Row): boolean {
-  const members = crew.free.map(({ head }) => head)
-  if (ringStage !== undefined) members.push(...crew.untried.map(({ member }) => member))
+function hasProbes ({ program, ringStage }: Row): boolean {
+  const members = program.free.map(({ head }) => head)
+  if (ringStage !== undefined) members.push(...program.untried.map(({ member }) => member))
   return members.every(({ probe, isJob }) => probe !== undefined || isJob === true)
 }
 
 function untriedProgramsOf (rows: Row[]): UntriedProgram[] {
   const outsideRings = rows.filter(({ ringStage }) => ringStage === undefined)
-  const untried = outsideRings.flatMap(({ crew }) => crew.untried)
+  const untried = outsideRings.flatMap(({ program }) => program.untried)
   const groups = groupBy(untried, ({ member, cause }) => `${cause} ${member.program}`)
   return [...groups.values()].map((group) => {
     const { member: { tenant, name }, cause } = group[0]!

@@ -5,7 +5,7 @@ import { historiesOf } from '../../../../model/verdict/histories.ts'
 import { failureMs } from '../../../../model/verdict/states.ts'
 import type { Process } from '../../../../model/verdict/types.ts'
 import type { Member } from '../consumers/members.ts'
-import { isRunning, type Crew, type TrialPlace, type Unit } from './crews.ts'
+import { isRunning, type ReachedProgram, type TrialPlace, type Unit } from './programs.ts'
 
 /** A proxy can pass on the end of a connection this much later than the start of the next one. */
 const noticeMs = 2000
@@ -28,12 +28,12 @@ export function isAbandoned ({ unit }: Pick<TrialPlace, 'unit'>, now: number): b
  *
  * @param startedAt the start of the trial
  */
-export function fillWithSuccessors (crew: Crew, startedAt: number): boolean {
-  const vacant = crew.places.filter(isVacant)
+export function fillWithSuccessors (program: ReachedProgram, startedAt: number): boolean {
+  const vacant = program.places.filter(isVacant)
   if (vacant.length === 0) return false
-  const newcomers = newcomersOf(crew, startedAt)
+  const newcomers = newcomersOf(program, startedAt)
   if (newcomers.size === 0) return false
-  const successors = successorsIn(crew, startedAt)
+  const successors = successorsIn(program, startedAt)
 
   function isSuccessor (ended: Member, { head }: Unit): boolean {
     return successors.get(ended) === head && head.startedAt >= ended.end!.at - surgeMs
@@ -43,7 +43,7 @@ export function fillWithSuccessors (crew: Crew, startedAt: number): boolean {
   function canStandIn (ended: Member, unit: Unit): boolean {
     // An older process or the last healthy one must stay as it is.
     const isNew = unit.head.startedAt >= ended.end!.at - noticeMs
-    return isNew && crew.free.some((other) => other !== unit)
+    return isNew && program.free.some((other) => other !== unit)
   }
 
   let isChanged = false
@@ -55,7 +55,7 @@ export function fillWithSuccessors (crew: Crew, startedAt: number): boolean {
       const newcomer = [...newcomers].find((unit) => fits(ended, unit))
       if (newcomer === undefined) continue
       newcomers.delete(newcomer)
-      occupy(crew, place, newcomer)
+      occupy(program, place, newcomer)
       isChanged = true
     }
   }
@@ -68,18 +68,18 @@ export function fillWithSuccessors (crew: Crew, startedAt: number): boolean {
  *
  * @param moves the earlier moves of the program in this stage
  */
-export function moveTrial (crew: Crew, moves: number, now: number): boolean {
-  const place = placeToMove(crew, moves, now)
-  if (place === undefined || showsHarm(crew, now)) return false
+export function moveTrial (program: ReachedProgram, moves: number, now: number): boolean {
+  const place = placeToMove(program, moves, now)
+  if (place === undefined || showsHarm(program, now)) return false
   // The last healthy process must keep the committed values.
-  if (crew.free.length < 2) return false
-  occupy(crew, place, crew.free[0]!)
+  if (program.free.length < 2) return false
+  occupy(program, place, program.free[0]!)
   return true
 }
 
-/** Returns true if the lost places of a crew are evidence against the values. */
-export function showsHarm (crew: Crew, now: number): boolean {
-  const lost = crew.places.filter((place) => isLost(place, now))
+/** Returns true if the lost places of a program are evidence against the values. */
+export function showsHarm (program: ReachedProgram, now: number): boolean {
+  const lost = program.places.filter((place) => isLost(place, now))
   return lost.length > 1 || lost.some(hasCrashed)
 }
 
@@ -104,7 +104,9 @@ function hasCrashed ({ picks, unit }: TrialPlace): boolean {
   return unit.head.end!.reason !== undefined || (picks.length > 1 && isCrash(unit.head))
 }
 
-function placeToMove ({ places }: Crew, moves: number, now: number): TrialPlace | undefined {
+function placeToMove (
+  { places }: ReachedProgram, moves: number, now: number
+): TrialPlace | undefined {
   const lost = places.find((place) => isLost(place, now))
   if (lost !== undefined) return moves < movesMax.afterLoss ? lost : undefined
   // A goodbye needs a move only if the program has no canary left.
@@ -113,15 +115,15 @@ function placeToMove ({ places }: Crew, moves: number, now: number): TrialPlace 
 }
 
 /** Returns the units without a place that can have been started to replace a picked one. */
-function newcomersOf (crew: Crew, startedAt: number): Set<Unit> {
+function newcomersOf (program: ReachedProgram, startedAt: number): Set<Unit> {
   // A process that was running when the program got its first canary replaces none.
-  const triedAt = Math.max(startedAt, firstTrialAt(crew) ?? 0)
-  const candidates = [...crew.opening, ...crew.free]
+  const triedAt = Math.max(startedAt, firstTrialAt(program) ?? 0)
+  const candidates = [...program.opening, ...program.free]
   return new Set(candidates.filter(({ head }) => head.startedAt > triedAt))
 }
 
 /** Returns the time at which the first picked process got a trial, if any has. */
-function firstTrialAt ({ places, units }: Crew): number | undefined {
+function firstTrialAt ({ places, units }: ReachedProgram): number | undefined {
   let first: number | undefined
   for (const pick of places.flatMap(({ picks }) => picks)) {
     const trialAt = units.get(pick)?.head.trialAt
@@ -134,7 +136,7 @@ function firstTrialAt ({ places, units }: Crew): number | undefined {
  * Maps each process to the last one of its instance, as the verdict sees it. A successor can have
  * started before the end of the process that it replaces.
  */
-function successorsIn ({ units }: Crew, startedAt: number): Map<Process, Process> {
+function successorsIn ({ units }: ReachedProgram, startedAt: number): Map<Process, Process> {
   const heads = [...units.values()].map(({ head }) => head)
   const successors = new Map<Process, Process>()
   for (const history of historiesOf(heads, startedAt).histories) {
@@ -143,9 +145,9 @@ function successorsIn ({ units }: Crew, startedAt: number): Map<Process, Process
   return successors
 }
 
-function occupy (crew: Crew, place: TrialPlace, unit: Unit): void {
+function occupy (program: ReachedProgram, place: TrialPlace, unit: Unit): void {
   place.picks = [...place.picks, unit.pick].slice(-trialLimits.picksPerPlace)
   place.unit = unit
-  const list = unit.head.isOpening ? crew.opening : crew.free
+  const list = unit.head.isOpening ? program.opening : program.free
   list.splice(list.indexOf(unit), 1)
 }

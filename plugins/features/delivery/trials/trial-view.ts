@@ -6,7 +6,9 @@ import { judge } from '../../../../model/verdict/judge.ts'
 import type { Findings, Baseline, Process, Verdict } from '../../../../model/verdict/types.ts'
 import type { Timing } from '../../../../model/verdict/watch.ts'
 import type { Member, Members } from '../consumers/members.ts'
-import { crewsOf, isRunning, type Crew, type Reached, type TrialPlace, type Unit } from './crews.ts'
+import {
+  reachedProgramsOf, isRunning, type ReachedProgram, type Reached, type TrialPlace, type Unit,
+} from './programs.ts'
 import { fillWithSuccessors, hasLeft, isAbandoned, moveTrial, showsHarm } from './succession.ts'
 
 export interface TrialFacts extends Members, Reached {
@@ -17,7 +19,7 @@ export interface TrialFacts extends Members, Reached {
 }
 
 /** By program and owner. */
-export type Baselines = Map<string, Crew['baseline']>
+export type Baselines = Map<string, ReachedProgram['baseline']>
 
 /** A younger process can be about to replace another one, so a retry does not count it. */
 const overlapMs = 10_000
@@ -27,8 +29,8 @@ const overlapMs = 10_000
  * simulations can run it.
  */
 export class TrialView {
-  readonly crews: Crew[]
-  /** Sentences that say why processes can be absent from `crews`. */
+  readonly programs: ReachedProgram[]
+  /** Sentences that say why processes can be absent from `programs`. */
   readonly gaps: string[]
   /** The id of this rollout in the trials of its processes. Undefined before the first wave. */
   readonly part: string | undefined
@@ -46,21 +48,21 @@ export class TrialView {
     this.#startedAt = facts.now - ageMs
     this.gaps = facts.gaps
     this.part = trial && trialPartOf(rollout, trial)
-    this.crews = crewsOf(facts, trial, this.#startedAt)
+    this.programs = reachedProgramsOf(facts, trial, this.#startedAt)
   }
 
   /**
    * Returns the trial after new processes have taken the empty places, or null if none has. Call
-   * this first, because it changes `crews`.
+   * this first, because it changes `programs`.
    */
   fillPlaces (): Trial | null {
     if (this.#trial === undefined) return null
     let isChanged = false
-    for (const crew of this.crews) {
-      if (fillWithSuccessors(crew, this.#startedAt)) isChanged = true
+    for (const program of this.programs) {
+      if (fillWithSuccessors(program, this.#startedAt)) isChanged = true
     }
     if (!isChanged) return null
-    this.#trial = this.trialWith(this.crews)
+    this.#trial = this.trialWith(this.programs)
     return this.#trial
   }
 
@@ -69,12 +71,12 @@ export class TrialView {
     // A process that seems gone may be on a node about which nothing is known.
     if (this.#trial === undefined || this.gaps.length > 0) return null
     const moved = [...this.#trial.moved]
-    for (const crew of this.crews) {
-      const moves = moved.filter((program) => program === crew.program).length
-      if (moveTrial(crew, moves, this.#facts.now)) moved.push(crew.program)
+    for (const program of this.programs) {
+      const moves = moved.filter((id) => id === program.id).length
+      if (moveTrial(program, moves, this.#facts.now)) moved.push(program.id)
     }
     if (moved.length === this.#trial.moved.length) return null
-    this.#trial = { ...this.trialWith(this.crews), moved }
+    this.#trial = { ...this.trialWith(this.programs), moved }
     return this.#trial
   }
 
@@ -84,10 +86,12 @@ export class TrialView {
    */
   keepBaselines (earlier: Baselines): Baselines {
     const habits: Baselines = new Map()
-    for (const crew of this.crews.filter(hasPlaces)) {
-      const key = JSON.stringify([crew.program, crew.sample.owner])
-      if (crew.baseline.lifeMs === undefined) crew.baseline = earlier.get(key) ?? crew.baseline
-      habits.set(key, crew.baseline)
+    for (const program of this.programs.filter(hasPlaces)) {
+      const key = JSON.stringify([program.id, program.sample.owner])
+      if (program.baseline.lifeMs === undefined) {
+        program.baseline = earlier.get(key) ?? program.baseline
+      }
+      habits.set(key, program.baseline)
     }
     return habits
   }
@@ -98,14 +102,14 @@ export class TrialView {
   }
 
   /** Judges the processes that have, or have had, the trial. */
-  judge (rules: Timing, tried = this.crews.filter(hasPlaces)): Verdict {
+  judge (rules: Timing, tried = this.programs.filter(hasPlaces)): Verdict {
     const processes: Process[] = []
     const habits: Baseline[] = []
-    for (const [at, crew] of tried.entries()) {
-      // Each crew counts for itself, so the verdict must see it as a program of its own.
-      const program = String(at)
-      habits.push({ ...crew.baseline, program })
-      for (const place of crew.places) processes.push(...this.#processesOf(crew, place, program))
+    for (const [at, program] of tried.entries()) {
+      // The processes are already grouped by owner, so each group needs an id of its own.
+      const id = String(at)
+      habits.push({ ...program.baseline, program: id })
+      for (const place of program.places) processes.push(...this.#processesOf(program, place, id))
     }
     const { now, gaps, isReturning = false } = this.#facts
     const facts = { now, writtenAt: this.#startedAt, isRepeat: false, processes, gaps, isReturning }
@@ -119,12 +123,12 @@ export class TrialView {
   setbackOf (verdict: Verdict): Setback | null {
     const { now } = this.#facts
     const isBad = verdict.result === 'bad'
-    const tried = this.crews.filter(hasPlaces)
-    const isSuspect = (crew: Crew): boolean => (
-      this.judge({ bakeMs: 0, watchedMs: 0 }, [crew]).result === 'bad')
+    const tried = this.programs.filter(hasPlaces)
+    const isSuspect = (program: ReachedProgram): boolean => (
+      this.judge({ bakeMs: 0, watchedMs: 0 }, [program]).result === 'bad')
     const suspects = isBad ? tried.filter(isSuspect) : []
 
-    if (isBad && suspects.every((crew) => this.#sharesBlame(crew))) {
+    if (isBad && suspects.every((program) => this.#sharesBlame(program))) {
       const explanation = 'another rollout can be the cause'
       return { verdict, explanation, isAlone: true, awaits: awaitsOf(suspects, now) }
     }
@@ -140,12 +144,14 @@ export class TrialView {
     // A crash loop is no accident, and neither is an instance that stays unready.
     if (verdict.cause === 'restarts' || verdict.cause === 'unready') return null
 
-    const emptied = this.#emptiedCrews()
-    const canRetry = (crew: Crew): boolean => emptied.includes(crew) && this.#canBeAccident(crew)
+    const emptied = this.#emptiedPrograms()
+    const canRetry = (program: ReachedProgram): boolean => (
+      emptied.includes(program) && this.#canBeAccident(program))
     if (emptied.length === 0 || !suspects.every(canRetry)) return null
 
     // A stage continues without the programs that have ended normally, while it has another one.
-    const awaited = emptied.filter((crew) => suspects.includes(crew) || !hasEndedNormally(crew))
+    const awaited = emptied
+      .filter((program) => suspects.includes(program) || !hasEndedNormally(program))
     if (awaited.length === 0 && emptied.length < tried.length) return null
     return {
       verdict: { ...verdict, suspects: endedCanaryOf(awaited[0] ?? emptied[0]!) },
@@ -156,13 +162,13 @@ export class TrialView {
 
   /** Returns a program that has fewer well processes than a retry needs, or undefined. */
   lacking (awaits: Retry['awaits'] = {}): string | undefined {
-    const crewsByProgram = groupBy(this.crews, ({ program }) => program)
+    const byId = groupBy(this.programs, ({ id }) => id)
     const settledBefore = this.#facts.now - overlapMs
-    for (const [program, needed] of Object.entries(awaits)) {
-      const crews = crewsByProgram.get(program) ?? []
-      const free = crews.flatMap((crew) => crew.free)
+    for (const [id, needed] of Object.entries(awaits)) {
+      const programs = byId.get(id) ?? []
+      const free = programs.flatMap((program) => program.free)
       const settled = free.filter(({ head }) => head.startedAt < settledBefore)
-      if (settled.length < needed) return program
+      if (settled.length < needed) return id
     }
     return undefined
   }
@@ -177,33 +183,33 @@ export class TrialView {
     return this.#facts.now
   }
 
-  /** True if processes may run that no crew counts, such as those of a node that is down. */
+  /** True if processes may run that this view lacks, such as those of a node that is down. */
   get isIncomplete (): boolean {
     return this.gaps.length > 0 || this.#facts.members.some(({ end }) => end?.how === 'missing')
   }
 
   /** The running processes that have the trial. */
   get picked (): Member[] {
-    const places = this.crews.flatMap((crew) => crew.places)
+    const places = this.programs.flatMap((program) => program.places)
     const members = places.flatMap(({ unit }) => unit?.members ?? [])
     return members.filter(({ end }) => end === undefined)
   }
 
-  /** Returns the next step of the trial. A program without a crew keeps its stored places. */
-  trialWith (crews: Crew[]): Trial {
+  /** Returns the next step of the trial. All other programs keep their stored places. */
+  trialWith (programs: ReachedProgram[]): Trial {
     const trial = this.#trial ?? emptyTrial()
     const places = { ...trial.places }
-    for (const [program, ownCrews] of groupBy(crews, (crew) => crew.program)) {
-      const ownPlaces = ownCrews.flatMap((crew) => crew.places)
-      if (ownPlaces.length === 0) delete places[program]
-      else places[program] = ownPlaces.map(({ picks }) => picks.join(' '))
+    for (const [id, groups] of groupBy(programs, (program) => program.id)) {
+      const ownPlaces = groups.flatMap((program) => program.places)
+      if (ownPlaces.length === 0) delete places[id]
+      else places[id] = ownPlaces.map(({ picks }) => picks.join(' '))
     }
     return { ...trial, steps: trial.steps + 1, places }
   }
 
   /** Returns the processes of a place as the verdict must see them. */
-  #processesOf (crew: Crew, { picks }: TrialPlace, program: string): Process[] {
-    const { units, isScaledToZero } = crew
+  #processesOf (program: ReachedProgram, { picks }: TrialPlace, programId: string): Process[] {
+    const { units, isScaledToZero } = program
     const processes: Process[] = []
     for (const [at, pick] of picks.entries()) {
       const unit = units.get(pick)
@@ -218,7 +224,7 @@ export class TrialView {
         if (hasEndedBefore) continue
         processes.push({
           ...member,
-          program,
+          program: programId,
           owner: '',
           end: isScaledToZero && member.end ? { ...member.end, by: 'request' } : member.end,
           startedAt: this.#startInPlace(member, pickedAt, at === 0),
@@ -262,7 +268,7 @@ export class TrialView {
   }
 
   /** Returns true if each failure of a program came with the trial of another rollout. */
-  #sharesBlame ({ places, units }: Crew): boolean {
+  #sharesBlame ({ places, units }: ReachedProgram): boolean {
     const picks = places.flatMap((place) => place.picks)
     const members = picks.flatMap((pick) => units.get(pick)?.members ?? [])
     const refusing = members.filter(({ refused }) => refused.includes(this.part!))
@@ -271,17 +277,17 @@ export class TrialView {
     return failed.some(({ sentTrial }) => partsOf(sentTrial).some((part) => part !== this.part))
   }
 
-  /** Returns the crews that have lost all their canaries. */
-  #emptiedCrews (): Crew[] {
+  /** Returns the programs that have lost all their canaries. */
+  #emptiedPrograms (): ReachedProgram[] {
     // A process that seems gone may be on a node about which nothing is known.
     if (this.gaps.length > 0) return []
     const isEmpty = (place: TrialPlace): boolean => isAbandoned(place, this.#facts.now)
-    return this.crews.filter((crew) => hasPlaces(crew) && crew.places.every(isEmpty))
+    return this.programs.filter((program) => hasPlaces(program) && program.places.every(isEmpty))
   }
 
-  /** Returns true if a crew can have lost its canaries by accident, and had no move yet. */
-  #canBeAccident (crew: Crew): boolean {
-    return !showsHarm(crew, this.#facts.now) && !this.#trial!.moved.includes(crew.program)
+  /** Returns true if a program can have lost its canaries by accident, and had no move yet. */
+  #canBeAccident (program: ReachedProgram): boolean {
+    return !showsHarm(program, this.#facts.now) && !this.#trial!.moved.includes(program.id)
   }
 }
 
@@ -290,12 +296,12 @@ function emptyTrial (): Trial {
   return { revision: 0, startedAt: 0, steps: 0, waves: 0, places: {}, moved: [] }
 }
 
-function hasPlaces ({ places }: Crew): boolean {
+function hasPlaces ({ places }: ReachedProgram): boolean {
   return places.length > 0
 }
 
-/** Returns true if the canaries of a crew have said goodbye for a cause other than the values. */
-function hasEndedNormally ({ places, free, baseline, isScaledToZero }: Crew): boolean {
+/** Returns true if the canaries have said goodbye for a cause other than the values. */
+function hasEndedNormally ({ places, free, baseline, isScaledToZero }: ReachedProgram): boolean {
   if (places.some(({ unit }) => unit?.head.end!.how !== 'left')) return false
   if (isScaledToZero || baseline.saysGoodbye === true) return true
   return places.every(({ unit }) => {
@@ -306,8 +312,8 @@ function hasEndedNormally ({ places, free, baseline, isScaledToZero }: Crew): bo
   })
 }
 
-/** Names the first canary of a crew that has lost all of them. */
-function endedCanaryOf ({ places, sample }: Crew): Findings {
+/** Names the first canary of a program that has lost all of them. */
+function endedCanaryOf ({ places, sample }: ReachedProgram): Findings {
   const head = places[0]!.unit?.head
   const { tenant, name } = head ?? sample
   const instance = head?.instance ?? ''
@@ -315,11 +321,11 @@ function endedCanaryOf ({ places, sample }: Crew): Findings {
 }
 
 /** Returns, by program, the number of well processes that a retry waits for. */
-function awaitsOf (crews: Crew[], now: number): Record<string, number> {
-  return Object.fromEntries(crews.map((crew) => [crew.program, awaitedCountOf(crew, now)]))
+function awaitsOf (programs: ReachedProgram[], now: number): Record<string, number> {
+  return Object.fromEntries(programs.map((program) => [program.id, awaitedCountOf(program, now)]))
 }
 
-function awaitedCountOf ({ places, units }: Crew, now: number): number {
+function awaitedCountOf ({ places, units }: ReachedProgram, now: number): number {
   const picks = new Set(places.flatMap((place) => place.picks))
   const unpicked = [...units.values()].filter(({ pick }) => !picks.has(pick))
   // The others may be reconnecting or restarting at this moment.

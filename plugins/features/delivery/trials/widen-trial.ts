@@ -2,7 +2,7 @@ import { numberText } from '../../../../lib/amounts.ts'
 import { nextWave, type Goal, type Size } from '../../../../model/rollout/waves.ts'
 import type { PlannedWave } from '../../../../model/rollout/facts.ts'
 import { trialLimits, type Trial } from '../../../../model/trial.ts'
-import { countSpares, type Crew } from './crews.ts'
+import { countSpares, type ReachedProgram } from './programs.ts'
 import { isAbandoned } from './succession.ts'
 import type { TrialView } from './trial-view.ts'
 
@@ -13,9 +13,9 @@ export type Widening =
   | { type: 'wave', wave: PlannedWave, trial: Trial }
 
 export interface WideningScope {
-  cheap: ReadonlySet<Crew>
-  /** The default is all crews. */
-  included?: ReadonlySet<Crew>
+  cheap: ReadonlySet<ReachedProgram>
+  /** The default is all programs. */
+  included?: ReadonlySet<ReachedProgram>
   /** See `nextWave`. */
   hasPassed?: boolean
 }
@@ -23,17 +23,17 @@ export interface WideningScope {
 /** Plans the next wave towards a goal. `Budget` can still make it smaller. */
 export function widenTrial (view: TrialView, goal: Goal, scope: WideningScope): Widening {
   // Among equal programs, the one with the oldest process is the most likely to stay for a stage.
-  const ordered = view.crews.toSorted((a, b) => startOf(a) - startOf(b))
+  const ordered = view.programs.toSorted((a, b) => startOf(a) - startOf(b))
   // A wave drops the abandoned places, so they do not count towards the goal.
-  const crews = ordered.map((crew) => {
-    const places = crew.places.filter((place) => !isAbandoned(place, view.now))
-    return { ...crew, places }
+  const programs = ordered.map((program) => {
+    const places = program.places.filter((place) => !isAbandoned(place, view.now))
+    return { ...program, places }
   })
-  const sizesNow = (): Size[] => crews.map(({ places }, at) => {
-    const crew = ordered[at]!
-    const isCheap = scope.cheap.has(crew)
-    if (scope.included?.has(crew) === false) return { size: 0, picked: 0, isCheap }
-    const { free } = crews[at]!
+  const sizesNow = (): Size[] => programs.map(({ places }, at) => {
+    const program = ordered[at]!
+    const isCheap = scope.cheap.has(program)
+    if (scope.included?.has(program) === false) return { size: 0, picked: 0, isCheap }
+    const { free } = programs[at]!
     const spares = countSpares([...places.map(({ unit }) => unit), ...free])
     return { size: places.length + free.length, picked: places.length, spares, isCheap }
   })
@@ -45,18 +45,18 @@ export function widenTrial (view: TrialView, goal: Goal, scope: WideningScope): 
   if (room <= 0) return limitOf(`${numberText(trialLimits.places)} instances`)
   if (waves >= trialLimits.waves) return limitOf(`${trialLimits.waves} waves`)
 
-  for (const [at, crew] of crews.entries()) {
-    const added = crew.free.slice(0, Math.min(room, wave.counts[at]!))
-    for (const unit of added) crew.places.push({ picks: [unit.pick], unit })
-    crew.free = crew.free.slice(added.length)
+  for (const [at, program] of programs.entries()) {
+    const added = program.free.slice(0, Math.min(room, wave.counts[at]!))
+    for (const unit of added) program.places.push({ picks: [unit.pick], unit })
+    program.free = program.free.slice(added.length)
     room -= added.length
   }
   const reachesAll = goal === 'rest' && nextWave(sizesNow(), goal) === null
-  const trial = { ...view.trialWith(crews), waves: waves + 1 }
+  const trial = { ...view.trialWith(programs), waves: waves + 1 }
   return { type: 'wave', wave: { isLong: wave.isLong, reachesAll }, trial }
 }
 
-function startOf ({ free }: Crew): number {
+function startOf ({ free }: ReachedProgram): number {
   return free[0]?.head.startedAt ?? Number.MAX_SAFE_INTEGER
 }
 

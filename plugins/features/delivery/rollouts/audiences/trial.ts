@@ -8,8 +8,8 @@ import type { Advance, Judged, Setback } from '../../../../../model/rollout/fact
 import { pauseFor, pauseForGaps, type Pause } from '../../../../../model/rollout/reasons.ts'
 import type { Timing } from '../../../../../model/verdict/watch.ts'
 import type { Database } from '../../../../../storage/database/database.ts'
-import { controllerGapOf, type Crew } from '../../trials/crews.ts'
-import { cheapCrewsOf, crewsOfStage } from '../../trials/stage-scope.ts'
+import { controllerGapOf, type ReachedProgram } from '../../trials/programs.ts'
+import { cheapProgramsOf, programsOfStage } from '../../trials/stage-scope.ts'
 import type { TrialView } from '../../trials/trial-view.ts'
 import { widenTrial, type Widening } from '../../trials/widen-trial.ts'
 import { isUnderWay } from '../overlap.ts'
@@ -20,10 +20,10 @@ export class TrialAudience implements Audience {
   readonly #view: TrialView
   readonly #record: ProposalRecord
   readonly #rollout: Rollout
-  readonly #cheap: ReadonlySet<Crew>
+  readonly #cheap: ReadonlySet<ReachedProgram>
 
   constructor (database: Database, view: TrialView, record: ProposalRecord) {
-    this.#cheap = cheapCrewsOf(database, view)
+    this.#cheap = cheapProgramsOf(database, view)
     this.#view = view
     this.#record = record
     this.#rollout = record.rollout!
@@ -43,7 +43,7 @@ export class TrialAudience implements Audience {
   widen (stage: Stage): Advance | null {
     // A stage that bakes gets no more processes, unless other writes have taken the values out of
     // the trials of all that it has.
-    const isTried = this.#view.crews.some(({ places }) => places.length > 0)
+    const isTried = this.#view.programs.some(({ places }) => places.length > 0)
     if (stage.state === 'baking' && isTried) return null
     const confirming = withCurrentStage(this.#rollout, { bakedMs: 0, state: 'confirming' })
     return this.#nextWave(confirming, stage)
@@ -74,12 +74,12 @@ export class TrialAudience implements Audience {
 
   /** Returns a reason why no stage, no wave and no last write may start now. */
   findObstacle (): Pause | null {
-    const { gaps, crews } = this.#view
+    const { gaps, programs } = this.#view
     // A program whose processes are unknown for the moment would get no canary.
     if (gaps.length > 0) return pauseForGaps(gaps)
-    const away = crews.find(({ lacksController }) => lacksController)
+    const away = programs.find(({ lacksController }) => lacksController)
     if (away !== undefined) return pauseForGaps([controllerGapOf(away)])
-    for (const { sample, places, isReconnecting, mayRecover } of crews) {
+    for (const { sample, places, isReconnecting, mayRecover } of programs) {
       if (places.length > 0) continue
       const instances = `instances of ${sample.name} in ${sample.tenant}`
       if (isReconnecting) return pauseForGaps([`The ${instances} are reconnecting.`])
@@ -104,19 +104,21 @@ export class TrialAudience implements Audience {
   /** Finds a changed tenant that would pass only because the ring of another one has a consumer. */
   #findUntestedTenant (): string | undefined {
     const rings = this.#rollout.stages.flatMap((stage) => stage.rings.map(({ name }) => name))
-    const running = this.#view.crews.filter(({ free, untried }) => free.length + untried.length > 0)
+    const running = this.#view.programs
+      .filter(({ free, untried }) => free.length + untried.length > 0)
     const used = rings.filter((ring) => running.some(({ sample }) => isWithin(sample.tenant, ring)))
     if (used.length === 0) return undefined
     const tested = new Set(used.map(parentOf))
     const changed = rings.map(parentOf).filter((tenant) => this.#record.tenants.includes(tenant))
     const untested = new Set(changed.filter((tenant) => !tested.has(tenant)))
-    const found = running.find((crew) => untested.has(crew.sample.tenant) && refusesTrials(crew))
+    const found = running
+      .find((program) => untested.has(program.sample.tenant) && refusesTrials(program))
     return found?.sample.tenant
   }
 
   #nextWave (rollout: Rollout, stage: Stage): Advance | null {
     const cheap = this.#cheap
-    const included = crewsOfStage(this.#view, stage, this.#rollout.stages, cheap)
+    const included = programsOfStage(this.#view, stage, this.#rollout.stages, cheap)
     const next = widenTrial(this.#view, stage.percent!, { cheap, included })
     // A limit also stops the waves of the rest, and the event of the last write names it.
     if (next.type !== 'wave') return null
@@ -124,7 +126,7 @@ export class TrialAudience implements Audience {
   }
 
   #hasPlaces (stage: Stage): boolean {
-    return this.#view.crews.some(({ sample, places }) => (
+    return this.#view.programs.some(({ sample, places }) => (
       places.length > 0 && this.#isFor(stage, sample.tenantId)))
   }
 
@@ -133,6 +135,6 @@ export class TrialAudience implements Audience {
   }
 }
 
-function refusesTrials ({ free, untried }: Crew): boolean {
+function refusesTrials ({ free, untried }: ReachedProgram): boolean {
   return free.length === 0 && untried.some(({ cause }) => cause === 'library')
 }

@@ -1,6 +1,6 @@
 /*
  * Sorts the processes that a rollout reaches into those that have its trial, can get it, and
- * cannot. A crew has the processes of one program, and a unit is one process with its forks.
+ * cannot. A unit is one process with its forks.
  */
 import { groupBy } from '../../../../lib/group-by.ts'
 import { partsOf, trialLimits, type Trial, type UntriedCause } from '../../../../model/trial.ts'
@@ -29,14 +29,14 @@ export interface TrialPlace {
 }
 
 /** The processes of one program that count together. See `groupByProgram`. */
-export interface Crew {
-  /** Not unique: a program whose processes have several owners can have several crews. */
-  program: string
+export interface ReachedProgram {
+  /** Not unique: a program whose processes have several owners can have several groups. */
+  id: string
   /** Any of the processes, for the names. */
   sample: Member
   /** By pick. Includes the units that have ended. */
   units: Map<string, Unit>
-  /** Empty until a wave has picked a process of this crew. */
+  /** Empty until a wave has picked a process of this program. */
   places: TrialPlace[]
   /** Running and well, without a place. The best canary comes first. */
   free: Unit[]
@@ -71,16 +71,18 @@ export interface Reached {
  * @param trial undefined before the first wave
  * @param startedAt the start of the trial on the clock of the members
  */
-export function crewsOf (reached: Reached, trial: Trial | undefined, startedAt: number): Crew[] {
+export function reachedProgramsOf (
+  reached: Reached, trial: Trial | undefined, startedAt: number
+): ReachedProgram[] {
   const grouped = groupByProgram(reached.members, startedAt)
-  const crews = grouped.map((members) => crewOf(members, reached, startedAt))
-  if (trial === undefined) return crews
+  const programs = grouped.map((members) => programOf(members, reached, startedAt))
+  if (trial === undefined) return programs
 
-  for (const [program, ownCrews] of groupBy(crews, (crew) => crew.program)) {
-    if (Object.hasOwn(trial.places, program)) assignPlaces(ownCrews, trial.places[program]!)
+  for (const [id, groups] of groupBy(programs, (program) => program.id)) {
+    if (Object.hasOwn(trial.places, id)) assignPlaces(groups, trial.places[id]!)
   }
-  for (const crew of crews) removePicked(crew)
-  return crews
+  for (const program of programs) removePicked(program)
+  return programs
 }
 
 export function isRunning (unit: Unit | undefined): boolean {
@@ -91,32 +93,34 @@ export function countSpares (units: Array<Unit | undefined>): number {
   return units.filter((unit) => unit?.head.isSpare).length
 }
 
-/** Returns a sentence that says why the state of a crew with `lacksController` is unknown. */
-export function controllerGapOf ({ sample: { name, tenant } }: Crew): string {
+/** Returns a sentence that says why the state of a program with `lacksController` is unknown. */
+export function controllerGapOf ({ sample: { name, tenant } }: ReachedProgram): string {
   return `The controller of ${name} in ${tenant} does not report.`
 }
 
-/** Gives each stored place of one program to the crew that has its process. */
-function assignPlaces (crews: Crew[], storedPlaces: string[]): void {
+/** Gives each stored place of one program to the group that has its process. */
+function assignPlaces (groups: ReachedProgram[], storedPlaces: string[]): void {
   for (const stored of storedPlaces) {
     const picks = stored.split(' ')
     const currentPick = picks.at(-1)!
-    // The place of an unknown process still needs a crew, which can then move or give it up.
-    const crew = crews.find(({ units }) => units.has(currentPick)) ?? crews[0]!
-    crew.places.push({ picks, unit: crew.units.get(currentPick) })
+    // The place of an unknown process still needs a group, which can then move or give it up.
+    const group = groups.find(({ units }) => units.has(currentPick)) ?? groups[0]!
+    group.places.push({ picks, unit: group.units.get(currentPick) })
   }
 }
 
-/** A process with a place is not in any other list of its crew. */
-function removePicked (crew: Crew): void {
-  const picked = new Set<string | undefined>(crew.places.map(({ picks }) => picks.at(-1)))
-  crew.free = crew.free.filter(({ pick }) => !picked.has(pick))
-  crew.opening = crew.opening.filter(({ pick }) => !picked.has(pick))
-  crew.untried = crew.untried.filter(({ member }) => !picked.has(member.pick))
+/** A process with a place is not in any other list of its program. */
+function removePicked (program: ReachedProgram): void {
+  const picked = new Set<string | undefined>(program.places.map(({ picks }) => picks.at(-1)))
+  program.free = program.free.filter(({ pick }) => !picked.has(pick))
+  program.opening = program.opening.filter(({ pick }) => !picked.has(pick))
+  program.untried = program.untried.filter(({ member }) => !picked.has(member.pick))
 }
 
-/** Returns a crew without places. */
-function crewOf (members: Member[], { now, oversized }: Reached, startedAt: number): Crew {
+/** Returns a program without places. */
+function programOf (
+  members: Member[], { now, oversized }: Reached, startedAt: number
+): ReachedProgram {
   const control = members.filter(isInControlGroup)
   const running = control.filter(({ end }) => end === undefined)
   const examined = examineAt(control, now, now)
@@ -136,7 +140,7 @@ function crewOf (members: Member[], { now, oversized }: Reached, startedAt: numb
   const isNewlyUnready = ({ probe }: Member): boolean => (
     probe?.state === 'unready' && probe.unreadyAt > now - stuckMs)
   return {
-    program: members[0]!.program,
+    id: members[0]!.program,
     sample: members[0]!,
     units,
     places: [],
@@ -166,7 +170,7 @@ function isInControlGroup ({ end, sentTrial, isOpening }: Member): boolean {
 
 function untriedOf (
   running: Member[], examined: Program | null, oversized: ReadonlySet<Member>
-): Crew['untried'] {
+): ReachedProgram['untried'] {
   const unwell = new Set<Process>()
   for (const { process, wasUnwell } of examined?.statuses ?? []) {
     if (wasUnwell) unwell.add(process)
@@ -182,7 +186,7 @@ function untriedOf (
     return undefined
   }
 
-  const untried: Crew['untried'] = []
+  const untried: ReachedProgram['untried'] = []
   for (const member of running) {
     const cause = causeOf(member)
     if (cause !== undefined) untried.push({ member, cause })
@@ -198,7 +202,7 @@ function untriedOf (
  */
 function baselineOf (
   members: Member[], examinedNow: Program | null, startedAt: number, now: number
-): Crew['baseline'] {
+): ReachedProgram['baseline'] {
   const earlier = members.filter((member) => wasInControlGroupAt(member, startedAt))
   // A program that was between two runs has a baseline only as of its last start.
   const lastStart = earlier.reduce((last, member) => Math.max(last, member.startedAt), -Infinity)
@@ -226,7 +230,9 @@ function expectsReturn (examined: Program | null, now: number): boolean {
 }
 
 /** Returns true if there is a crash or an unready process for every four that have stayed well. */
-function hasFailures (members: Member[], since: number, { lifeMs }: Crew['baseline']): boolean {
+function hasFailures (
+  members: Member[], since: number, { lifeMs }: ReachedProgram['baseline']
+): boolean {
   function hasFailed (member: Member): boolean {
     const { end, probe } = member
     // The probes of two processes notice an outage at different times.

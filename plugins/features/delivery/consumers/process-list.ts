@@ -51,7 +51,7 @@ const openingMs = 10_000
 const lastReportMs = 2000
 
 /** Combines the rosters with the answers of the nodes that have just responded. */
-export class Attendance {
+export class ProcessList {
   readonly #rosters: Rosters
   readonly #now: number
   readonly #responding: ReadonlySet<Roster>
