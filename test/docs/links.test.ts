@@ -52,6 +52,8 @@ test('names only existing error codes', async (t) => {
     'RAFT_CONFORMANCE',
     // Selects the transport in the contract of the libraries.
     'CONTRACT_UPGRADES',
+    // Makes the tests start nodes without features.
+    'TEST_ONLY_STORE',
     // Variables of node-tap.
     'TAP_BAIL', 'TAP_GREP',
     // The token of GitHub's command line.

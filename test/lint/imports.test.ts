@@ -49,7 +49,7 @@ test('refuses imports from each folder of the store into each feature, also of t
   const features = [...readdirSync(`${project}/plugins/features`), 'new']
   const text = features.map((name) => `import type {} from '../features/${name}/index.ts'`).join('\n')
   const expected = features.map((name) => `must not import plugins/features/${name}/index.ts. Call the feature through plugins/seams.`)
-  for (const folder of readdirSync(`${project}/plugins`).filter((name) => name !== 'features')) {
+  for (const folder of readdirSync(`${project}/plugins`).filter((name) => !['features', 'README.md'].includes(name))) {
     const faults = await faultsOf(`plugins/${folder}/new.ts`, text)
     t.strictSame(faults.map((fault) => fault.replace(/^\S+ /, '')), expected, folder)
   }
