@@ -21,7 +21,7 @@ interface Evidence {
 type Row = (evidence: Evidence) => Objection | null
 
 const badRows: Row[] = [oneRejects, tooManyFail]
-const unknownRows: Row[] = [blameIsUnclear, someAreAwaited, noneWorks, tooFewAreReady, stillBaking]
+const unknownRows: Row[] = [blameIsUnclear, someLackResults, noneWorks, tooFewAreReady, stillBaking]
 
 /** The first row that applies decides. If none applies, the verdict is good. */
 export function judge (facts: Facts, rules: Rules): Verdict {
@@ -36,8 +36,8 @@ export function judge (facts: Facts, rules: Rules): Verdict {
 function oneRejects ({ all }: Evidence): Objection | null {
   const suspects = inState(all, 'rejecting')
   if (suspects.length === 0) return null
-  const haveAllFailed = suspects.every(({ process }) => process.end?.how === 'failed')
-  return { cause: haveAllFailed ? 'failed' : 'rejected', suspects }
+  const haveAllEnded = suspects.every(({ process }) => process.end?.how === 'failed')
+  return { cause: haveAllEnded ? 'failed' : 'rejected', suspects }
 }
 
 function tooManyFail ({ programs, hasGaps, rules }: Evidence): Objection | null {
@@ -55,8 +55,8 @@ function tooManyFail ({ programs, hasGaps, rules }: Evidence): Objection | null 
 }
 
 /**
- * This cause ends the wait. One tenant can override a value while the others still depend on the
- * verdict, so the other instances must pass the remaining rows first.
+ * The cause `replaced` ends the wait, but a later write may reach only some instances. The others
+ * must therefore pass the remaining rows first.
  */
 function someAreReplaced ({ programs, all, hasGaps, rules }: Evidence): Objection | null {
   const suspects = inState(all, 'replaced')
@@ -68,13 +68,13 @@ function someAreReplaced ({ programs, all, hasGaps, rules }: Evidence): Objectio
   return objection ?? { cause: 'replaced', suspects }
 }
 
-/** An instance has got this write together with another one, and rejects the result. */
+/** An instance has got this and another write at once, and rejects the result. */
 function blameIsUnclear ({ all }: Evidence): Objection | null {
   const suspects = counted(all).filter((each) => each.process.values === 'doubt' && !each.wasUnwell)
   return suspects.length > 0 ? { cause: 'doubt', suspects } : null
 }
 
-function someAreAwaited ({ programs, all, hasGaps, rules }: Evidence): Objection | null {
+function someLackResults ({ programs, all, hasGaps, rules }: Evidence): Objection | null {
   // The tolerance does not cover an instance that can still reject the values.
   const unconfirmed = all.filter(owesConfirmation)
   const notWorking = beyondTolerance(programs.filter(ranAtWrite), rules, (each) => !works(each))
@@ -88,7 +88,7 @@ function someAreAwaited ({ programs, all, hasGaps, rules }: Evidence): Objection
   return { cause: running.every(reportsStart) ? 'starting' : 'late', suspects }
 }
 
-/** A write without any reader is good. If it had readers, at least one must work with it. */
+/** A write that reaches no instance is good. Otherwise, at least one must work with it. */
 function noneWorks ({ all }: Evidence): Objection | null {
   if (all.some(works)) return null
   const suspects = inState(all, 'stopped', 'unwell', 'starting', 'unready')
@@ -106,6 +106,7 @@ function stillBaking ({ programs, all, rules }: Evidence): Objection | null {
   const ready = inState(all, 'ready')
   const neededCount = Math.max(consumersMin, all.some(works) ? 1 : 0)
   const hasEnough = ready.filter(({ hasBaked }) => hasBaked).length >= neededCount
+  // Failed instances have not baked either, so both kinds share one tolerance.
   const unbaked = beyondTolerance(programs.filter(ranAtWrite), rules, ({ hasBaked }) => !hasBaked)
   if (hasEnough && unbaked.length === 0) return null
   return { cause: 'baking', suspects: ready.filter(({ hasBaked }) => !hasBaked) }

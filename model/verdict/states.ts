@@ -15,11 +15,11 @@ const recoveryMs = 60_000
 export type State =
   // The instance works.
   | 'ready' // It runs with the values, and its probe passes, if it has one.
-  | 'recycling' // Its process has just said goodbye, as those before the write did.
+  | 'recycling' // Its process has just said goodbye in a routine restart.
 
   // The instance has failed.
   | 'rejecting' // A process has rejected the values, or has ended with an error that blames them.
-  | 'unready' // Its probe keeps failing.
+  | 'unready' // Its start has timed out, or its probe fails for 30 seconds, or soon again.
   | 'crash-loop' // Its processes end one after another.
   | 'lost' // It has had no process for 30 seconds, and was not stopped.
 
@@ -32,7 +32,7 @@ export type State =
   | 'replaced' // It has the values of a later write.
 
   // The instance does not count.
-  | 'stopped' // It has said goodbye, as in a scale-down.
+  | 'stopped' // It has said goodbye, and no restart has followed, as in a scale-down.
   | 'unwell' // It was already failing before the write, or fails with another write.
   | 'gone' // It was lost before the write.
 
@@ -45,11 +45,15 @@ export interface Instance {
   /** Before the write, it rejected its values, was stuck or unready, or seemed to crash-loop. */
   wasUnwell: boolean
   /**
-   * An estimate of the ends in a row that the write can have caused. An end is usual if a rolling
-   * update had started its successor, or if processes ended in the same way before the write.
+   * An estimate of the newest ends in a row that the write can have caused, even requested ones.
+   * An end is usual only in a rolling update, or if processes ended like this before the write.
+   * A silent process counts as ended as soon as it has a successor.
    */
   unusualEnds: EndedProcess[]
-  /** An estimate of the time for which `last` must be ready: twice as long as those lasted. */
+  /**
+   * An estimate of the time for which `last` must be ready. It is twice the longest time for which
+   * one of the last three `unusualEnds` has run since the write.
+   */
   probationMs: number
 }
 
@@ -118,13 +122,13 @@ function stateOf (instance: Instance, context: Context): State | null {
 
 function stateOfRunning (process: Process, { facts, rules }: Context): State {
   const { values, probe } = process
-  // Without a baking time, it is enough that the process had the values before the later write.
+  // A `superseded` process had the values before the later write, which is enough without baking.
   if (values === 'skipped' || (values === 'superseded' && rules.bakeMs > 0)) return 'replaced'
   if (probe?.blocked === true) return 'late'
 
   const hasConfirmed = values === 'applied' || values === 'superseded'
   if (hasConfirmed) return probe === undefined ? 'ready' : stateOfProbe(probe, facts)
-  // A process that has never been ready with the values has had its own timeout.
+  // It has never been ready with the values, and its timeout for the start has already passed.
   if (probe?.state === 'unready') return 'unready'
   const isNew = values === 'late' && estimate.isFetchingFirstValues(process, facts.writtenAt)
   return isNew ? 'starting' : 'late'
@@ -146,7 +150,8 @@ function stateOfEnded (
   if (estimate.wasGoneAtWrite(process, writtenAt)) {
     return saidGoodbye || estimate.hasEndedLongAgo(process, writtenAt) ? null : 'gone'
   }
-  // A program that has started after the write is not expected to keep running.
+  // A program that has started after the write is not expected to keep running. Only a rejection
+  // with unclear blame must keep counting.
   if (!ranAtWrite) return process.values === 'doubt' ? 'late' : null
 
   const isUnusual = unusualEnds.length > 0
@@ -183,6 +188,7 @@ function stateOfUnwell (instance: Instance, context: Context): State {
   return last.values === 'skipped' ? 'replaced' : 'unwell'
 }
 
+/** Returns true if an instance does not count against the write, because it was already unwell. */
 function hasExcuse ({ last, wasUnwell }: Instance, state: State | null, context: Context): boolean {
   if (!wasUnwell || context.rules.isStrict) return false
   if (!context.facts.isRepeat) return true
@@ -200,17 +206,17 @@ function findRejecting ({ history, last }: Instance, { isRepeat }: Facts): Proce
 
 function hasBaked (instance: Instance, state: State, context: Context): boolean {
   const { bakeMs, watchedMs } = context.rules
-  const bakedAt = context.facts.now - (watchedMs - bakeMs)
-  if (bakeMs > 0 && instance.last.reportedAt < bakedAt) return false
+  const sinceBakingMs = watchedMs - bakeMs
+  if (bakeMs > 0 && instance.last.reportedAt < context.facts.now - sinceBakingMs) return false
   return state === 'recycling' || (state === 'ready' && isStable(instance, context, bakeMs))
 }
 
 /**
  * Returns true if the instance has been ready for long enough since its last restart or failure.
  *
- * @param enoughMs shortens a longer probation
+ * @param neededMsMax shortens a longer probation
  */
-export function isStable (instance: Instance, context: Context, enoughMs = Infinity): boolean {
+export function isStable (instance: Instance, context: Context, neededMsMax = Infinity): boolean {
   const { last, probationMs } = instance
   if (last.end !== undefined || stateOfRunning(last, context) !== 'ready') return false
   const { writtenAt } = context.facts
@@ -218,7 +224,7 @@ export function isStable (instance: Instance, context: Context, enoughMs = Infin
   const neededMs = Math.max(probationMs, unreadyAt > writtenAt ? recoveryMs : 0)
   const readySince = Math.max(last.startedAt, writtenAt, readyAt)
   const readyMs = Math.max(0, last.reportedAt - readySince)
-  return readyMs >= Math.min(neededMs, enoughMs)
+  return readyMs >= Math.min(neededMs, neededMsMax)
 }
 
 function isLostSinceWrite (process: Process, { now, writtenAt }: Facts): boolean {
