@@ -8,7 +8,6 @@ const base = ['formats/', 'model/', 'lib/']
 
 const server = ['app/', 'plugins/', 'discovery/', 'storage/']
 
-/** The store reaches a feature only through `plugins/seams`. */
 const store = ['plugins/', '!plugins/features/', 'discovery/', 'storage/', ...base]
 
 /** Returns the layers that a part of the command line may import: the named parts, and none of the server. */
@@ -21,8 +20,8 @@ const forCommands = cli('transfer', 'tree', 'sealing', 'writes', 'files', 'optio
 
 /**
  * Maps each layer to the other layers that it may import. A file belongs to the longest path that it starts with. In
- * the lists, a path also stands for the layers in its subfolders. `!` excludes them, unless the list names one
- * exactly. `type` allows only `import type`, which loads no code.
+ * the lists, a path also stands for the layers in its subfolders. `!` excludes a layer, and `type` allows only
+ * `import type`, which loads no code.
  */
 const layers = {
   'app/main.ts': ['cli/main.ts'],
@@ -48,13 +47,6 @@ const layers = {
   'app/read-settings.ts': base,
   'app/version.ts': [],
   'app/': ['app/config.ts', 'app/read-settings.ts', 'app/version.ts', 'plugins/', 'discovery/', 'storage/', ...base],
-  // A proposal shows the schemas that apply to it.
-  'plugins/features/delivery/': [...store, 'plugins/features/schemas/'],
-  'plugins/features/console/': base,
-  'plugins/features/consul/': store,
-  'plugins/features/git/': store,
-  'plugins/features/schemas/': store,
-  'plugins/features/webhooks/': store,
   'plugins/features/': store,
   'plugins/api/': store,
   'plugins/retention/': [...store, '!plugins/api/'],
@@ -105,14 +97,18 @@ function isAllowed (from, file, isType) {
   // `app/` is a layer of its own, and does not stand for the entry of the command.
   const includesTarget = (path) => path === 'app/' ? to === path : to.startsWith(path)
   const allowed = isType ? layers[from].map((path) => path.replace(/^type /, '')) : layers[from]
-  if (to === from || allowed.includes(to)) return true
-  const isExcluded = allowed.some((path) => path.startsWith('!') && to.startsWith(path.slice(1)))
-  return allowed.some(includesTarget) && !isExcluded
+  return to === from || (allowed.some(includesTarget) && !allowed.includes(`!${to}`))
 }
 
-function adviceFor (file, imported) {
-  const needsSeam = file.startsWith('plugins/') && imported.startsWith('plugins/features/')
-  return needsSeam ? 'Call the feature through plugins/seams.' : 'Move the shared code to a lower layer.'
+/** The features that a feature may import. A proposal shows the schemas that apply to it. */
+const usedFeatures = { delivery: ['schemas'] }
+
+function featureFaultOf (file, imported) {
+  const [from, to] = [file, imported].map((path) => /^plugins\/features\/([^/]+)\//.exec(path)?.[1])
+  if (!file.startsWith('plugins/') || to === undefined || to === from) return null
+  if (from === undefined) return `The store must not import the feature ${to}. Call it through plugins/seams.`
+  if (usedFeatures[from]?.includes(to)) return null
+  return `The feature ${from} must not import the feature ${to}. Move the shared code to the store or the model.`
 }
 
 const commandList = 'cli/commands/index.ts'
@@ -197,7 +193,9 @@ export default {
       if (name === 'typebox' && !isType && file !== 'lib/schema-type.ts') return 'Import Type from lib/schema-type.ts, which the build bundles.'
       if (!name.startsWith('.')) return layer === 'model/' && !modelPackages.test(name) ? `model/ must not import ${name}.` : null
       const imported = posix.join(file, '..', name)
-      if (!isAllowed(layer, imported, isType)) return `${layer} must not import ${imported}. ${adviceFor(file, imported)}`
+      const featureFault = featureFaultOf(file, imported)
+      if (featureFault !== null) return featureFault
+      if (!isAllowed(layer, imported, isType)) return `${layer} must not import ${imported}. Move the shared code to a lower layer.`
       const isForeign = isCommand(imported) || (groupOf(imported) !== undefined && groupOf(imported) !== groupOf(file))
       if (isForeign && file !== commandList) return `A command must not import ${imported}. Move the shared code to a lower layer.`
       return cycleFaultOf(file, imported)

@@ -28,6 +28,7 @@ test('refuses each kind of import from a higher layer', async (t) => {
     ['model/new.ts', "import 'node:fs'"],
     ['model/new.ts', "import 'yaml'"],
     ['plugins/features/git/new.ts', "import '../consul/paths.ts'"],
+    ['plugins/features/new/new.ts', "import '../other/index.ts'"],
     ['plugins/features/schemas/new.ts', "import '../delivery/index.ts'"],
     ['plugins/raft/new.ts', "import '../retention/index.ts'"],
     ['lib/new.ts', "import '../model/names.ts'"],
@@ -48,10 +49,9 @@ test('refuses each kind of import from a higher layer', async (t) => {
 test('refuses imports from each folder of the store into each feature, also of types', async (t) => {
   const features = [...readdirSync(`${project}/plugins/features`), 'new']
   const text = features.map((name) => `import type {} from '../features/${name}/index.ts'`).join('\n')
-  const expected = features.map((name) => `must not import plugins/features/${name}/index.ts. Call the feature through plugins/seams.`)
+  const expected = features.map((name) => `The store must not import the feature ${name}. Call it through plugins/seams.`)
   for (const folder of readdirSync(`${project}/plugins`).filter((name) => !['features', 'README.md'].includes(name))) {
-    const faults = await faultsOf(`plugins/${folder}/new.ts`, text)
-    t.strictSame(faults.map((fault) => fault.replace(/^\S+ /, '')), expected, folder)
+    t.strictSame(await faultsOf(`plugins/${folder}/new.ts`, text), expected, folder)
   }
 })
 
