@@ -57,7 +57,10 @@ interface StoreOptions {
   security: Tls
 }
 
-/** The store: replicated keys with a change feed. It works without the features, and imports none of them. */
+/**
+ * The store: replicated keys with a change feed. It works without the features, and imports none of them. `buildServer`
+ * adds its routes last, together with those of the features.
+ */
 async function registerStore (app: FastifyInstance, options: StoreOptions): Promise<void> {
   const { env, nextRequestId, podIssuer, security } = options
 

@@ -1,7 +1,7 @@
 /*
- * All guesses of the verdict. A process does not report which other one it replaces, whether its
+ * The guesses of the verdict. A process does not report which other one it replaces, whether its
  * end is normal, or that it was killed. These functions estimate such facts from the times of
- * starts and ends. docs/internals/verdict.md lists them.
+ * starts and ends. docs/internals/verdict.md has an overview.
  *
  * A parameter `history` has the processes of one instance, oldest first.
  */

@@ -23,8 +23,8 @@ declare module 'fastify' {
 }
 
 /**
- * The private points at which the store calls a feature. Each seam starts with the behaviour of the
- * plain store, and one feature replaces it. See docs/decisions/0214.
+ * The private points at which the store calls a feature. `streams`, `plans` and `schemas` start
+ * with the behaviour of the plain store, and one feature replaces each. See docs/decisions/0214.
  */
 async function seams (app: FastifyInstance): Promise<void> {
   app.decorate('seams', {
