@@ -1,4 +1,7 @@
-/* With TEST_ONLY_STORE=1, all nodes of a test have only the first list of app/server.ts. See test/store. */
+/*
+ * With TEST_ONLY_STORE=1, the helpers in this folder build nodes from the first list of app/server.ts. See test/store.
+ * The public `startNode` of `changewell/server` always has all features.
+ */
 
 export function hasOnlyStore (): boolean {
   return process.env.TEST_ONLY_STORE === '1'
