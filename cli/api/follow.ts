@@ -146,6 +146,7 @@ class FeedReader {
     const gap = cursor.updateGap(rejection)
     if (gap === 'unexamined') return 'at-once'
     if (gap === 'examined' && acceptsGaps) this.#isStarted = true
+    // This error arrives inside a stream, whose cluster id has already been compared.
     if (rejection?.code === 'INHERITANCE_CHANGED' && clusterId !== undefined) {
       const revision = rejection.problem.revision!
       this.#isStarted = true

@@ -1,6 +1,6 @@
 import type { FastifyInstance, FastifyPluginAsync } from 'fastify'
 import fp from 'fastify-plugin'
-import { directWrites, type PlanSeam } from './plans.ts'
+import { noProposals, type PlanSeam } from './plans.ts'
 import { noSchemas, type SchemaSeam } from './schemas.ts'
 import { plainStreams, type StreamSeam } from './streams.ts'
 
@@ -28,7 +28,7 @@ declare module 'fastify' {
  */
 async function seams (app: FastifyInstance): Promise<void> {
   app.decorate('seams', {
-    routes: [], streams: plainStreams, plans: directWrites, schemas: noSchemas,
+    routes: [], streams: plainStreams, plans: noProposals, schemas: noSchemas,
   })
 }
 

@@ -47,7 +47,7 @@ export interface PlanSeam {
   addAborts: (request: FastifyRequest, draft: WriteDraft) => Promise<void>
 }
 
-export const directWrites: PlanSeam = {
+export const noProposals: PlanSeam = {
   async submit () {
     throw new Problem('BAD_REQUEST', { reason: 'this node has no proposals and no rollouts' })
   },
