@@ -31,6 +31,12 @@ export function forgeriesOf (sealed: string, key: string): Array<{ name: string,
 /** Returns the paths of the files below a folder that contain a text. */
 export function filesWith (folder: string, text: string): string[] {
   const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' })
-  const files = paths.filter((path) => lstatSync(join(folder, path)).isFile())
-  return files.filter((path) => readFileSync(join(folder, path)).includes(text))
+  try {
+    const files = paths.filter((path) => lstatSync(join(folder, path)).isFile())
+    return files.filter((path) => readFileSync(join(folder, path)).includes(text))
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    // A running program has renamed a file. Skipping it could miss the text.
+    return filesWith(folder, text)
+  }
 }
