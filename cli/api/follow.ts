@@ -24,7 +24,7 @@ export interface FollowOptions {
    * gap.
    */
   onGap?: (reason: string) => void
-  /** Ends the feed, also while it waits for a change. */
+  /** Ends the feed, also while it waits for a change or for its next attempt. */
   signal?: AbortSignal
 }
 
@@ -81,17 +81,19 @@ class FeedReader {
   }
 
   async * steps (): AsyncGenerator<Step> {
-    for (;;) {
+    const { signal } = this.#options
+    const isAborted = (): boolean => signal?.aborted === true
+    while (!isAborted()) {
       let retry: Retry
       try {
         retry = yield * this.#readStream()
       } catch (thrown) {
-        if (this.#options.signal?.aborted === true) return
+        if (isAborted()) return
         retry = yield * this.#recover(explained(thrown, this.#urls))
       }
       if (retry === 'at-once') continue
       const pause = this.#staleSince === null ? {} : stalePause(this.#staleSince)
-      await keepAlive(this.#backoff.pause(0, pause))
+      await keepAlive(this.#backoff.pause(0, { ...pause, signal }))
     }
   }
 
