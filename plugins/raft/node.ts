@@ -7,6 +7,7 @@ import type { NodeId } from './core/index.ts'
 import { AddressBook } from './membership/address-book.ts'
 import { Admission } from './membership/admission.ts'
 import { Availability } from './membership/availability.ts'
+import { effectiveMember } from './membership/effective-member.ts'
 import { bestTransferee, transferLeadership } from './membership/leadership-transfer.ts'
 import { MemberList, reportTimeoutMs } from './membership/member-list.ts'
 import { OwnIdentity } from './membership/own-identity.ts'
@@ -70,7 +71,7 @@ export class RaftNode implements Consensus {
       nodeId,
       peers: () => this.#network.transport.peers(),
       addressOf,
-      member: () => database.nodes.get(self.nodeId),
+      member: () => effectiveMember(database, self.nodeId),
     })
     this.#secondCluster = new SecondClusterGuard({
       ...options, onDetected: (reason, fix) => this.#network.leave('duplicate', reason, fix),

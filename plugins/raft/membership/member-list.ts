@@ -4,6 +4,7 @@ import type { MemberReport, MemberView, RaftNodeOptions } from '../node-options.
 import type { LeaderQueries } from '../requests/leader-queries.ts'
 import type { Transport } from '../transport/index.ts'
 import type { Availability } from './availability.ts'
+import { effectiveMember } from './effective-member.ts'
 import type { OwnIdentity } from './own-identity.ts'
 
 export interface MemberListOptions extends Pick<RaftNodeOptions, 'database' | 'clusterVersionMax'> {
@@ -40,7 +41,7 @@ export class MemberList {
       // A new leader starts with 0 and does not know the index until the member responds.
       const matchIndex = status?.members.get(node.id)?.match || null
       return {
-        ...node,
+        ...effectiveMember(database, node.id)!,
         matchIndex,
         entriesBehind: matchIndex === null ? null : Math.max(0, status!.commit - matchIndex),
         peer: peers.get(node.id) ?? null,
@@ -81,7 +82,7 @@ export class MemberList {
 
   #hasRole (id: NodeId): boolean {
     if (this.#isRemovedSelf(id)) return true
-    const node = this.#options.database.nodes.get(id)
+    const node = effectiveMember(this.#options.database, id)
     return node === undefined || node.state === node.role || node.state === 'removed'
   }
 
