@@ -53,3 +53,19 @@ t.test('survives the loss of the first voter as soon as two new voters are ready
   await first.kill()
   matches(t, await replicas[0].set('k', 1), { status: 201 })
 })
+
+t.test('gives no vote to a replica that has just lost its network', async (t) => {
+  const cluster = await Cluster.start(t, 1)
+  const first = await cluster.leader()
+  await createCollection(first)
+  const replica = await cluster.add({ CHANGEWELL_JOIN: first.proxy.address, CHANGEWELL_ROLE: 'replica' })
+  await pollUntilOk(replica, '/readyz')
+  const setRole = (role: string, wait: number) => first.call('PUT', `/cluster/members/${replica.id}?wait=${wait}`, { role })
+  for (const role of ['voter', 'replica']) matches(t, await setRole(role, 60), { status: 200, body: { state: role } })
+
+  cluster.isolate(replica)
+  matches(t, await setRole('voter', 1), { status: 202, body: { state: 'catching up' } })
+  matches(t, await first.put('k', 1), { status: 201 })
+  cluster.healAll()
+  matches(t, await setRole('voter', 60), { status: 200, body: { state: 'voter' } })
+})

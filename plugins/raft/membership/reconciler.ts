@@ -54,7 +54,8 @@ export function startReconciler (options: ReconcilerOptions): NodeJS.Timeout {
     if (!runtime.isLeader) return rounds.clear()
     const { configuration, members, lastIndex, applied, transferee } = runtime.status
     if (isJoint(configuration) || transferee !== null) return
-    rounds.update(members, lastIndex, database.settings.electionMs)
+    const futureVoters = [...members].filter(([id, { learner }]) => learner && database.nodes.get(id)?.role === 'voter')
+    rounds.update(new Map(futureVoters), lastIndex, database.settings.electionMs)
     const changes = [...database.nodes.values()].flatMap((node) => (
       changeOf(node, configuration, rounds.isCaughtUp(node.id)).filter((change) => isDue(node, change))))
     if (changes.length === 0) return
@@ -71,7 +72,7 @@ export function startReconciler (options: ReconcilerOptions): NodeJS.Timeout {
 }
 
 /** Returns the next configuration change for a node. Empty if the node needs no change. */
-export function changeOf (node: NodeRecord, configuration: Configuration, isCaughtUp: boolean): MemberChange[] {
+function changeOf (node: NodeRecord, configuration: Configuration, isCaughtUp: boolean): MemberChange[] {
   const { id, role, state } = node
   const hasVote = isVoter(configuration, id)
   const isMember = hasVote || configuration.learners.includes(id)
@@ -87,32 +88,28 @@ export function changeOf (node: NodeRecord, configuration: Configuration, isCaug
  * Detects learners that have caught up. A round ends when the learner has all entries that the log contained at the
  * start of the round. If the round takes at most one election timeout, the learner has caught up: as a voter, it would
  * not delay commits (Raft thesis, section 4.2.1).
+ *
+ * The rounds of a replica start with the request for its promotion. An earlier round does not show that it still runs.
  */
 class CatchUpRounds {
-  readonly #rounds = new Map<NodeId, { goal: number, start: number }>()
-  readonly #caughtUp = new Set<NodeId>()
+  readonly #rounds = new Map<NodeId, { goal: number, start: number, wasLastFast: boolean }>()
 
-  update (members: ReadonlyMap<NodeId, MemberStatus>, lastIndex: number, electionMs: number): void {
+  update (learners: ReadonlyMap<NodeId, MemberStatus>, lastIndex: number, electionMs: number): void {
     const now = performance.now()
-    for (const [id, { learner, match }] of members) {
-      if (!learner) continue
-      const round = this.#rounds.get(id)
-      if (round === undefined) {
-        this.#rounds.set(id, { goal: lastIndex, start: now })
-      } else if (match >= round.goal) {
-        if (now - round.start <= electionMs) this.#caughtUp.add(id)
-        else this.#caughtUp.delete(id)
-        this.#rounds.set(id, { goal: lastIndex, start: now })
-      }
+    for (const id of this.#rounds.keys()) if (!learners.has(id)) this.#rounds.delete(id)
+    for (const [id, { match }] of learners) {
+      const next = { goal: lastIndex, start: now }
+      const round = this.#rounds.get(id) ?? { ...next, wasLastFast: false }
+      const hasEnded = match >= round.goal
+      this.#rounds.set(id, hasEnded ? { ...next, wasLastFast: now - round.start <= electionMs } : round)
     }
   }
 
   isCaughtUp (id: NodeId): boolean {
-    return this.#caughtUp.has(id)
+    return this.#rounds.get(id)?.wasLastFast === true
   }
 
   clear (): void {
     this.#rounds.clear()
-    this.#caughtUp.clear()
   }
 }
