@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import { matches } from '../../test/support/matches.ts'
 import { startNode, type TestNode } from '../../test/support/node.ts'
 import { waitFor } from '../../test/support/wait-for.ts'
+import { askUntilMoved } from './ask-until-moved.ts'
 import { startSharedNode, testClients, testWriters } from './case.ts'
 import { FaultProxy, hangUp, problem, respond, silence, type Exchange } from './fault-proxy.ts'
 import { languages } from './languages.ts'
@@ -18,13 +19,9 @@ const hasReport = ({ requests, links }: FaultProxy): boolean => (
 const keysIn = async (replica: Replica): Promise<string[]> => (
   (await replica.steps()).flatMap(({ changes }) => changes.map(({ key }) => key)))
 
-/** Repeats the request as a node does, because an attempt can time out on a busy machine. */
-async function askUntilMoved (node: TestNode, load: string): Promise<void> {
+async function moveStream (node: TestNode, load: string): Promise<void> {
   const [old] = node.app.feed.listStreams()
-  await waitFor(async () => {
-    old!.askToMove(load)
-    return waitFor(() => old!.hasEnded, 'the end of the old stream', 3).then(() => true, () => false)
-  }, 'the move')
+  await askUntilMoved(() => old!.askToMove(load), () => old!.hasEnded)
 }
 
 testClients('moves to another URL on request, and stays if the attempt fails', async (t, adapter) => {
@@ -60,7 +57,7 @@ testClients('moves to another URL on request, and stays if the attempt fails', a
     }
     other.forward(exchange)
   }
-  await askUntilMoved(node, '500')
+  await moveStream(node, '500')
   await waitFor(() => hasReport(other), 'a report to the new node')
   await replica.reached(await tenant.put('after', 1))
   t.strictSame(attempts.at(-1), ['500', false], 'the old stream is open during the attempt')
@@ -84,7 +81,7 @@ testClients('moves its stream and its reports to new connections behind one URL'
   const path = `/tenants/${tenant.name}/consumers`
   await waitFor(async () => (await node.get(path)).body.counts.current === 1, 'the confirmation')
   const earlier = new Set(exchanges.splice(0).map(({ request }) => request.socket))
-  await askUntilMoved(node, 'all')
+  await moveStream(node, 'all')
   await waitFor(() => [...earlier].every(({ destroyed }) => destroyed), 'the end of the earlier connections')
   await replica.reached(await tenant.put('after', 1))
   await waitFor(async () => (await node.get(path)).body.counts.current === 1, 'the next confirmation')
@@ -99,7 +96,7 @@ testClients('moves to another WebSocket, and does not lose its feed if the upgra
   const { feed } = node.app
   async function move (): Promise<void> {
     await waitFor(() => feed.streams === 1, 'one stream')
-    await askUntilMoved(node, 'all')
+    await moveStream(node, 'all')
   }
 
   await move()
@@ -137,7 +134,7 @@ testClients('keeps its trial and a rejected state through a move', async (t, ada
   async function move (): Promise<void> {
     await waitFor(() => node.app.feed.streams === 1, 'the stream')
     const { length } = reports
-    await askUntilMoved(node, 'all')
+    await moveStream(node, 'all')
     await waitFor(() => reports.length > length, 'a report after the move')
   }
 
@@ -186,7 +183,7 @@ testWriters('finishes a running write after a move', async (t, adapter) => {
   proxy.fault = (exchange) => exchange.request.method === 'GET' ? proxy.forward(exchange) : writes.push(exchange)
   const written = replica.call('put', { collection: 'settings', key: 'key', text: '1' })
   await waitFor(() => writes.length === 1, 'the write')
-  await askUntilMoved(node, 'all')
+  await moveStream(node, 'all')
   await replica.reached(await tenant.put('after', 1))
   proxy.forward(writes[0]!)
   await written

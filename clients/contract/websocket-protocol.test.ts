@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net'
 import { waitFor } from '../../test/support/wait-for.ts'
+import { askUntilMoved } from './ask-until-moved.ts'
 import { hasDataOf, startSharedNode, testClients } from './case.ts'
 import { Reader } from './reader.ts'
 import { acceptUpgrade, type SocketLink } from './socket-link.ts'
@@ -30,7 +31,7 @@ testClients('sends a Close frame when it moves', async (t, adapter) => {
   const { link } = reader
   const progress = { lastRevision: (await reader.replica.status()).revision, atEnd: true, move: 'all' }
   link.freeze()
-  link.client.send(`${JSON.stringify({ progress })}\n`)
+  await askUntilMoved(() => link.client.send(`${JSON.stringify({ progress })}\n`), () => !link.isOpen)
   t.equal(await closeCodeOf(link), 1000)
   await reader.confirms('key', 1)
   t.equal(reader.proxy.catchUps, 1)
