@@ -37,6 +37,14 @@ export const endCauses = ['request', 'program'] as const
 
 export type EndCause = typeof endCauses[number]
 
+export interface Rejection {
+  revision: number
+  reason: string
+  trial?: string
+  /** The process has left the trial while it was unready and reached no node, and has then recovered. */
+  cutOff?: boolean
+}
+
 export interface ConsumerReport {
   name: string
   /** Distinguishes the processes of one program. */
@@ -49,7 +57,9 @@ export interface ConsumerReport {
   inherit: boolean
   /** The id of the trial in the state of `revision`. */
   trial?: string
-  rejected?: { revision: number, reason: string, trial?: string }
+  rejected?: Rejection
+  /** The collections whose sealed values the program gets as ciphertext, or not at all. */
+  keepsSealed?: string[]
   /** Absent without a probe. */
   readiness?: Readiness
   /** The process does its work and ends. */
@@ -164,7 +174,7 @@ export function readinessText ({ state, reason, blocked }: Readiness): string {
 }
 
 /** The reason comes from a reader, so escape the text. */
-export function rejectionText (rejected: NonNullable<ConsumerReport['rejected']>, hasFailed: boolean): string {
+export function rejectionText (rejected: Rejection, hasFailed: boolean): string {
   const { revision, reason, trial } = rejected
   if (trial !== undefined) return `${hasFailed ? 'has ended with' : 'rejects'} the trial: ${reason}`
   return `${hasFailed ? 'failed with' : 'rejects'} revision ${revision}: ${reason}`

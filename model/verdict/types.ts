@@ -1,5 +1,5 @@
 /* The input and the result of `judge`. Times are in milliseconds, on any one clock. */
-import type { EndCause, Probe } from '../consumer.ts'
+import type { EndCause, Probe, Rejection } from '../consumer.ts'
 
 export interface InstanceName {
   /** The name of the tenant. */
@@ -57,7 +57,7 @@ export interface Process extends InstanceName {
   failedLater?: boolean
   /** The last revision that it has applied. */
   revision: number
-  rejected?: { revision: number, reason: string, trial?: string } | undefined
+  rejected?: Rejection | undefined
   revoked?: true | undefined
 }
 

@@ -17,6 +17,7 @@ export interface Member extends Process, Pick<Presence, 'pick' | 'sentTrial' | '
   trialEndedAt?: number | undefined
   inherit: boolean
   collections: string[] | undefined
+  keepsSealed?: string[] | undefined
   /** The id of the trial that it has confirmed. */
   trial: string | undefined
   /** The parts of a trial that it rejects. */
@@ -66,6 +67,7 @@ export async function membersOf (presences: Presence[], context: Omit<ReadingCon
         revoked,
         inherit,
         collections,
+        keepsSealed: report.keepsSealed,
         pick: report.workload === true ? undefined : pick,
         trial,
         refused,

@@ -231,6 +231,7 @@ function isSameApartFromRevision (a: Report, b: Report): boolean {
   if (a.job !== b.job || a.workload !== b.workload || a.spare !== b.spare) return false
   if (a.readiness?.state !== b.readiness?.state || a.readiness?.blocked !== b.readiness?.blocked) return false
   if (a.readiness?.reason !== b.readiness?.reason || a.rejected?.reason !== b.rejected?.reason) return false
+  if (a.keepsSealed?.join('/') !== b.keepsSealed?.join('/')) return false
   return a.trial === b.trial && a.rejected?.trial === b.rejected?.trial && a.name === b.name &&
     a.instance === b.instance && a.inherit === b.inherit && a.collections?.join('/') === b.collections?.join('/')
 }

@@ -36,7 +36,7 @@ export function newestRevisionIn ({ revision, rejected }: ReportBody): number {
 export function acceptReport (app: FastifyInstance, request: ReportRequest, tenant: TenantNode): number {
   const { name, instance = '', revision, collections, inherit = false, trial, rejected, stopped, failed } = request.body
   checkCombination(request.body)
-  const { readiness, job, workload, spare, endedBy } = request.body
+  const { readiness, job, workload, spare, endedBy, keepsSealed } = request.body
   const { reports, recorder } = app.consumers
   const { identity, authored } = app.access.of(request)
   const tokenId = authored.attribution?.tokenId
@@ -49,6 +49,7 @@ export function acceptReport (app: FastifyInstance, request: ReportRequest, tena
   const intervalSeconds = request.body.intervalSeconds ?? reports.intervalSecondsOf(tenant.id, root, arriving)
   const report: Report = { name, instance, revision, inherit, intervalSeconds, tenants: tenant.path }
   if (collections !== undefined) report.collections = collections
+  if (keepsSealed !== undefined) report.keepsSealed = keepsSealed
   if (trial !== undefined) report.trial = trial
   if (rejected !== undefined) report.rejected = rejected
   if (readiness !== undefined) report.readiness = readiness

@@ -13,19 +13,22 @@ const trial = (description: string) => Type.Optional(Type.String({
   pattern: '^\\d{1,16}\\.\\d{1,16}(,\\d{1,16}\\.\\d{1,16}){0,19}$', description, examples: ['17.1043'],
 }))
 
+const collections = (description: string) => Type.Optional(Type.Array(
+  Type.String({ minLength: 1, maxLength: collectionBytesMax, examples: ['config'] }), { maxItems: 32, description }))
+
 export const reported = {
   name: label(1, 'checkout', 'Name of the program.'),
   instance: Type.Optional(label(0, 'web-1', 'Distinguishes the instances of one program, such as a host name.')),
   revision: revision('The instance has applied all changes up to this revision.'),
-  collections: Type.Optional(Type.Array(Type.String({ minLength: 1, maxLength: collectionBytesMax, examples: ['config'] }), {
-    maxItems: 32, description: 'The collections that the instance reads. The default is all collections of the tenant.',
-  })),
+  collections: collections('The collections that the instance reads. The default is all collections of the tenant.'),
   inherit: Type.Optional(Type.Boolean({ description: 'True if the instance also reads inherited values.' })),
   rejected: Type.Optional(Type.Object({
     revision: revision('The revision that the instance did not apply.'),
     reason: Type.String({ maxLength: 1000, description: 'Explains the rejection to people.', examples: ['Unknown directive'] }),
     trial: trial('The id of the trial in the rejected state.'),
+    cutOff: Type.Optional(Type.Boolean({ description: 'True if the instance has left the trial by itself, because it was unready and reached no node, and has then recovered.' })),
   }, { additionalProperties: false, description: 'Set until the instance has applied a later revision.' })),
+  keepsSealed: collections('The collections whose sealed values the program gets as ciphertext, or not at all. Such a value counts as untried.'),
   readiness,
   job,
   workload,
