@@ -36,6 +36,7 @@ function versionOfContent (draft: CommandDraft): number {
       // Only `VersionRaiser` can raise the version, because it does not pass this check.
       return draft.version
     case 'guard':
+      return 'requireTrial' in draft.change ? 6 : 4
     case 'proposal-erase':
       return 4
     case 'lease-grant':
@@ -85,6 +86,8 @@ function versionOfStep ({ step }: WriteDraft): number {
 
 function versionOfRollout (rollout: Rollout | undefined): number {
   if (rollout === undefined) return 3
+  if (rollout.results !== undefined) return 6
+  if (rollout.trial !== undefined && hasAny(rollout.trial, 'repairing', 'returned')) return 6
   if (rollout.withdrawal !== undefined) return 5
   if (hasAny(rollout, 'watchSeconds', 'trial', 'retry')) return 4
   return rollout.stages.some((stage) => isTrialStage(stage) || stage.source !== undefined) ? 4 : 3

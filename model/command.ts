@@ -261,7 +261,7 @@ function readAccessChange (from: BinaryReader): Pick<AccessCommand, 'change' | '
 function readGuardChange (from: BinaryReader): GuardCommand['change'] {
   const change = JSON.parse(from.bytes().toString()) as GuardCommand['change']
   if (!guardActions.includes(change.action)) throw new UnknownCommandError(`with the unknown action ${JSON.stringify(change.action)}`)
-  assertKnownFields(change, { action: 1, stages: 1, exempt: 1, reason: 1 })
+  assertKnownFields(change, { action: 1, stages: 1, exempt: 1, requireTrial: 1, reason: 1 })
   return change
 }
 

@@ -17,6 +17,8 @@ export interface Protection extends GuardedTenant {
   stages: StageRequest[]
   /** The names of the collections that need no stages, and that a freeze does not stop. */
   exempt: string[]
+  /** Since cluster version 6: a rollout stores nothing unless a program inside the protection has tried it. */
+  requireTrial?: true
 }
 
 export interface Freeze extends GuardedTenant, Party {
@@ -26,7 +28,7 @@ export interface Freeze extends GuardedTenant, Party {
 }
 
 export type GuardChange =
-  { action: 'protect' } & Pick<Protection, 'stages' | 'exempt'> | { action: 'freeze', reason: string } |
+  { action: 'protect' } & Pick<Protection, 'stages' | 'exempt' | 'requireTrial'> | { action: 'freeze', reason: string } |
   { action: 'unprotect' | 'unfreeze' | 'rebind' }
 
 /** `rebind` only stores the current names and ids of all tenants. Only cluster version 4 needs it. */

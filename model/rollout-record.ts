@@ -1,5 +1,6 @@
 /* The stored part of a rollout, which is a proposal with stages. Its rules are in model/rollout. */
 import type { Exposure } from './exposure.ts'
+import type { Results } from './program-result.ts'
 import type { Trial } from './trial.ts'
 import type { Baseline, Verdict } from './verdict/types.ts'
 
@@ -67,7 +68,9 @@ export interface Rollout {
   exposure?: Exposure
   /** Set after the values were withdrawn for a second attempt. */
   retry?: Retry
-  /** The end of that watch. */
+  /** Since cluster version 6, from the last write on. */
+  results?: Results
+  /** The end of the watch of the last write. */
   outcome?: Pick<Verdict, 'result' | 'summary'>
 }
 
@@ -80,7 +83,7 @@ export interface Retry {
 
 export const pauseCauses = [
   'manual', 'restored', 'incomplete-list', 'no-consumers', 'empty-ring', 'no-confirmation', 'health-unknown', 'write-failed',
-  'other-rollout', 'recovering', 'frozen',
+  'other-rollout', 'recovering', 'frozen', 'untried',
 ] as const
 
 export type PauseCause = typeof pauseCauses[number]
@@ -172,6 +175,12 @@ export function isStageOf (
   if (group === undefined) return true
   const nearest = path.findLast((id) => all.some((stage) => stage.group!.tenants.includes(id)))
   return nearest !== undefined && group.tenants.includes(nearest)
+}
+
+/** Returns the stages whose health checks continue after them: the last passed one of each group that has a check. */
+export function lastCheckedStagesOf ({ stages }: Rollout): Stage[] {
+  const checked = stages.filter(({ state, check }) => state === 'passed' && check !== undefined)
+  return [...new Map(checked.map((stage) => [stage.group?.tenants.join(), stage])).values()]
 }
 
 /** Returns a stage that picks processes instead of its rings: one of each program, and one more for each hundred. */

@@ -13,6 +13,16 @@ export interface Trial {
   places: Record<string, string[]>
   /** The program of each move of a place during the current stage. */
   moved: string[]
+  /**
+   * Since cluster version 6: the program that was failing before the trial, until its canary has
+   * recovered.
+   */
+  repairing?: string
+  /**
+   * Since cluster version 6: the picks that have turned unready, and have lost their place to show
+   * whether they recover. Each has the time of the cluster at which it did.
+   */
+  returned?: Record<string, number>
 }
 
 export const trialLimits = {
@@ -22,8 +32,10 @@ export const trialLimits = {
   waves: 300,
   /** The number of rollouts in the trial of one process. */
   rollouts: 20,
-  /** The size of the trial of one process. */
-  bytes: 1024 * 1024,
+  /** The differences of one rollout. The largest proposal fits, unless it shares or unshares a large collection. */
+  bytes: 8 * 1024 * 1024,
+  /** The differences of all rollouts of one process. */
+  bytesPerProcess: 32 * 1024 * 1024,
 }
 
 /** The number of programs in one response. */

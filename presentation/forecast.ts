@@ -1,7 +1,7 @@
 /* Says how a rollout would run. Readers choose the names of programs, so callers must show all texts as plain text. */
 import { countText, numberText } from '../lib/amounts.ts'
 import type { StageRequest } from '../model/rollout-record.ts'
-import type { UntriedCause } from '../model/trial.ts'
+import { resultWarnings } from './program-results.ts'
 import type { Forecast } from './responses.ts'
 import { programText } from './rollout-progress.ts'
 
@@ -23,13 +23,6 @@ const nounForms = {
 
 const rowsMax = 8
 const namesMax = 3
-
-const untriedReasons: Record<UntriedCause, string> = {
-  library: 'no support for trials',
-  job: 'a job, whose next run gets the change',
-  unwell: 'already unready, rejecting values or restarting',
-  'too-large': 'change too large for a trial',
-}
 
 /**
  * @param durationText formats seconds
@@ -78,35 +71,24 @@ function rowsOf ({ programs, programCount }: Forecast, stages: readonly StageReq
   return [...rows, rowOf(`${numberText(programCount - rows.length)} more programs`, rest, programs.length < programCount ? '+' : '')]
 }
 
-function warningsOf ({ programs, untried, untriedCount, gaps }: Forecast, noun: Noun): string[] {
-  const warnings: string[] = []
-  if (!programs.some(isInStage)) {
-    warnings.push('No running program can try the change in a stage.')
-  }
+function warningsOf (forecast: Forecast, noun: Noun): string[] {
+  const { programs, results, gaps } = forecast
+  const warnings = results === undefined ? warningsOfOldNode(forecast) : resultWarnings(results)
   const single = programs.filter(({ hasCanary }) => !hasCanary)
   const warnOfSingle = (group: Forecast['programs'], effect: string): void => {
     const subject = group.length === 1 ? '1 program' : `each of ${countText(group.length, 'program')}`
     if (group.length > 0) warnings.push(`The only instance of ${subject} ${effect}: ${namesOf(group)}.`)
   }
   warnOfSingle(single.filter(isInStage), 'tries the change, so a crash interrupts it')
-  warnOfSingle(single.filter((program) => !isInStage(program)), 'gets the change last, without a trial of its own')
-  // A write is not undone for a workload that was already unwell.
-  const workloads = untried.filter(({ workload, cause }) => workload && cause !== 'unwell')
-  if (workloads.length > 0) {
-    const subject = workloads.length === 1 ? '1 workload has' : `${countText(workloads.length, 'workload')} have`
-    warnings.push(`${subject} no canary: ${namesOf(workloads)}. ` +
-      'A rolling update follows the last write, and the cluster undoes a bad write.')
-  }
-  for (const [cause, reason] of Object.entries(untriedReasons)) {
-    const groups = untried.filter((group) => group.cause === cause && !workloads.includes(group))
-    if (groups.length === 0) continue
-    warnings.push(`Only the last write reaches ${countText(instancesOf(groups), 'instance')} (${reason}): ${namesOf(groups)}.`)
-  }
-  if (untriedCount > untried.length) {
-    warnings.push(`Only the last write reaches ${countText(untriedCount - untried.length, 'more group')} of instances.`)
-  }
+  warnOfSingle(single.filter((program) => !isInStage(program)), 'tries the change last, after the stages')
   if (gaps.length > 0) warnings.push(`${nounForms[noun].several} can be missing. ${gaps.join(' ')}`)
   return warnings
+}
+
+/** Nodes up to 0.5.0 have no results. */
+function warningsOfOldNode ({ programs, untried }: Forecast): string[] {
+  if (untried.length > 0) return [`Only the last write reaches instances of ${namesOf(untried)}.`]
+  return programs.some(isInStage) ? [] : ['No running program can try the change in a stage.']
 }
 
 function spareNoteOf ({ programs }: Forecast): string | undefined {

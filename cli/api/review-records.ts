@@ -1,11 +1,12 @@
 import type { Review } from '../../model/access.ts'
+import type { ShownResult } from '../../presentation/program-results.ts'
 import type { ProposalDetails } from '../../presentation/responses.ts'
 import { reviewText, type UndoneKind } from '../terminal/review-text.ts'
 import { RejectedError, type StreamCall } from './call.ts'
 import { readJson } from './raw-json.ts'
 
 type Reviewed = Review & { revision: number }
-type Facts = Pick<ProposalDetails<unknown>, 'needsApproval' | 'events'>
+type Facts = Pick<ProposalDetails<unknown>, 'needsApproval' | 'events' | 'results'>
 
 /** Adds the facts about changes that only the records of their proposals and rollouts have. Reads each record once. */
 export class ReviewRecords {
@@ -26,6 +27,14 @@ export class ReviewRecords {
     return revision > finished.revision ? change : { ...change, skippedBy: finished.identity }
   }
 
+  /** Returns the programs that have not tried a change, if it is part of the last write of a rollout. */
+  async untriedOf ({ rollout, revision }: Reviewed): Promise<ShownResult[]> {
+    const record = rollout === undefined ? null : await this.#read(rollout)
+    const finished = record?.events.find(({ type }) => type === 'finished')
+    if (finished === undefined || revision <= (finished.previous ?? Infinity) || revision > finished.revision) return []
+    return record!.results?.programs.filter(({ result }) => result === 'untried') ?? []
+  }
+
   /** Returns the `reviewText` of a change. */
   async describe (change: Reviewed): Promise<string | undefined> {
     const { undoneProposal } = change
@@ -44,7 +53,7 @@ export class ReviewRecords {
         if (error instanceof RejectedError && error.problem.status === 404) return null
         throw error
       })
-      this.#records.set(id, record && { needsApproval: record.needsApproval, events: record.events })
+      this.#records.set(id, record && { needsApproval: record.needsApproval, events: record.events, ...record.results && { results: record.results } })
     }
     return this.#records.get(id)!
   }

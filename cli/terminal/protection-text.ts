@@ -25,8 +25,9 @@ export function freezeText (freeze: ShownFreeze): string {
   return escapeLine(`${freeze.tenant} is frozen ${causeText(freeze)}`)
 }
 
-function settingText ({ stages, exempt }: ShownProtection): string {
-  return `stages ${stagesText(stages)}${exempt.length === 0 ? '' : `; exempt: ${exempt.join(', ')}`}`
+function settingText ({ stages, exempt, requireTrial }: ShownProtection): string {
+  const rule = requireTrial === true ? '; requires a trial' : ''
+  return `stages ${stagesText(stages)}${rule}${exempt.length === 0 ? '' : `; exempt: ${exempt.join(', ')}`}`
 }
 
 function causeText (freeze: ShownFreeze): string {

@@ -67,6 +67,8 @@ export class RolloutProgress {
     for (const stage of rollout.stages) {
       const { state, ring: label } = stage
       if (state !== 'skipped' || this.#skipped.has(label)) continue
+      // The results of the programs say more. Only a rollout before cluster version 6 lacks them.
+      if (stage.percent !== undefined && rollout.results !== undefined) continue
       this.#skipped.add(label)
       printWarning(`the stage ${escapeLine(label)} was skipped: ${causeOfSkip(stage, rollout)}.`)
     }

@@ -1,6 +1,7 @@
 import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { causeText, culpritOf, exposureText } from '../../presentation/caught.ts'
+import { resultWarnings } from '../../presentation/program-results.ts'
 import type { ProposalSummary, RolloutDetails } from '../../presentation/responses.ts'
 import { returningText } from '../../presentation/rollout-progress.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
@@ -97,7 +98,8 @@ function isPermanent (error: Error): boolean {
 
 /** @throws ExplainedError if the last write is bad, and the cluster could not undo it */
 function reportWatch (rollout: RolloutDetails): RolloutDetails {
-  const { id, revision, verdict } = rollout
+  const { id, revision, verdict, results } = rollout
+  for (const warning of results ? resultWarnings(results) : []) printWarning(escapeLine(warning))
   const summary = escapeLine(verdict?.summary ?? '')
   if (verdict?.result === 'bad') {
     const fact = `the last write of rollout ${id} is bad, and remains as revision ${revision}`

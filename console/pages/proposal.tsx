@@ -17,6 +17,7 @@ import { EffectiveValues } from './proposal/effective-values.tsx'
 import { Effects } from './proposal/effects.tsx'
 import { Erasure } from './proposal/erasure.tsx'
 import { Programs } from './proposal/programs.tsx'
+import { Results } from './proposal/results.tsx'
 import { Stages } from './proposal/stages.tsx'
 import { Timeline } from './proposal/timeline.tsx'
 
@@ -48,6 +49,7 @@ function Review ({ stored, error, reload }: { stored: Proposal, error: Error | u
   // A reviewer needs the differences first. Afterwards, the progress matters most.
   const hasStarted = !needsApproval || approver !== undefined
   const stages = proposal.stages !== undefined && <Stages proposal={proposal} forecast={effects?.forecast} />
+  const results = proposal.rollout?.results ?? proposal.results
   const programs = proposal.rollout?.programs ?? []
   return (
     <div class='review'>
@@ -63,6 +65,7 @@ function Review ({ stored, error, reload }: { stored: Proposal, error: Error | u
       {deliveries.tenants.length > 0 && <Deliveries {...deliveries} revision={proposal.revision!} />}
       {proposal.exposure !== undefined && <Canaries exposure={proposal.exposure} />}
       {hasStarted && stages}
+      {results !== undefined && <Results results={results} />}
       {programs.length > 0 && <Programs programs={programs} />}
       <div class='columns'>
         <div>

@@ -80,7 +80,8 @@ function Protect ({ tenant, current, onDone, onClose }: DialogProps) {
   const protect = async (form: FormData): Promise<void> => {
     const stages = parseStages(String(form.get('stages')))
     const exempt = String(form.get('exempt')).split(',').map((name) => name.trim()).filter((name) => name !== '')
-    await call(url`tenants/${tenant}/protection`, { method: 'PUT', body: JSON.stringify({ stages, exempt }) })
+    const requireTrial = (stages.length > 0 && form.has('requireTrial')) || undefined
+    await call(url`tenants/${tenant}/protection`, { method: 'PUT', body: JSON.stringify({ stages, exempt, requireTrial }) })
     onDone('')
   }
   return (
@@ -104,6 +105,10 @@ function Protect ({ tenant, current, onDone, onClose }: DialogProps) {
         Exempt collections (optional)
         <input name='exempt' defaultValue={current?.exempt.join(', ')} spellcheck={false} autocapitalize='off' autocomplete='off' />
         <small>Writes to them need no stages, and pass a freeze. Separate names with commas.</small>
+      </label>
+      <label class='choice'>
+        <input type='checkbox' name='requireTrial' defaultChecked={current?.requireTrial === true} />
+        Store a change only if a program here has tried it
       </label>
     </FormDialog>
   )

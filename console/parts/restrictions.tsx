@@ -118,9 +118,10 @@ export function ProtectionNotice ({ protections, children }: { protections: Show
   return (
     <div class='notice restriction protected' role='note' aria-label='Protection'>
       <Icon name='shield' />
-      {protections.slice(0, shownMax).map(({ tenant, stages, exempt }) => (
+      {protections.slice(0, shownMax).map(({ tenant, stages, exempt, requireTrial }) => (
         <p key={tenant}>
           <b><TenantName name={tenant} /> is protected</b> with the stages <code>{stagesText(stages)}</code>.
+          {requireTrial && ' A program must try each change.'}
           {exempt.length > 0 && ` Exempt: ${exempt.join(', ')}.`}
         </p>
       ))}

@@ -8,6 +8,7 @@ import type { Baseline, Verdict } from '../verdict/types.ts'
 import type { Watch } from '../verdict/watch.ts'
 import { errorCodeOf, pauseCauseOf } from './causes.ts'
 import type { Advance, LookFacts } from './facts.ts'
+import type { HealthLog } from './health-log.ts'
 import { currentOf, firstLate, isStarting, type Phase } from './phases.ts'
 import { failureOf, pauseFor, reasonOf, shortText, type Failure, type Pause } from './reasons.ts'
 import type { Bake, Tracker } from './tracker.ts'
@@ -126,12 +127,14 @@ function giveUp (phase: Phase, look: Look): Action {
 function awaitedOf ({ name }: Phase, { record, facts, tracker }: Look): string {
   const late = firstLate(facts)
   if (late !== undefined) return reasonOf(late.verdict, record)
+  const doubt = facts.judged.at(-1)?.doubt
+  if (doubt) return doubt
   const isWaveDue = name === 'widening' || name === 'advancing'
   if (isWaveDue && tracker.waitsForBudget) return 'too many instances restart for other reasons'
   const { health } = tracker
   const current = currentOf(record, facts)
   const awaitsHealth = name === 'confirming' || current?.verdict.result !== 'unknown'
-  if (health !== null && awaitsHealth) return `the health check ${health.stage.check} has no result`
+  if (health !== null && awaitsHealth) return `the health check ${health.name} has no result`
   return current === undefined ? 'no result' : reasonOf(current.verdict, record)
 }
 
@@ -218,9 +221,12 @@ function waitForLastWave ({ tracker: { wave } }: Look): Action | null {
   return { type: 'wait', lookAgainMs: nextLookMsOf(wave) }
 }
 
-/** A long wave ends like a stage: with a last report, and after the probation of each successor. */
+/**
+ * A long wave ends like a stage: with a last report, and after the probation of each successor. Any
+ * wave waits for an instance that has just failed.
+ */
 function waitForProof ({ facts }: Look): Action | null {
-  const isUnproven = facts.judged.some(({ verdict }) => verdict.cause === 'baking')
+  const isUnproven = facts.judged.some(({ verdict, doubt }) => verdict.cause === 'baking' || doubt)
   return isUnproven ? { type: 'wait', lookAgainMs: lastLookMs } : null
 }
 
@@ -265,6 +271,8 @@ export interface LastWriteVerdicts {
    * needs a failure of their own consumers. Differs only if `overall` is bad.
    */
   guarded: Verdict
+  /** Null without a health check. */
+  health: HealthLog | null
 }
 
 export type LastWriteAction =
@@ -281,7 +289,7 @@ export type LastWriteAction =
  * @param watch it has counted the time of this look, and has got `pass` if `guarded` is good
  */
 export function decideLastWrite (
-  record: ProposalRecord, { overall, guarded }: LastWriteVerdicts, watch: Watch
+  record: ProposalRecord, { overall, guarded, health }: LastWriteVerdicts, watch: Watch
 ): LastWriteAction {
   const { result, summary } = guarded
   if (result === 'bad') {
@@ -292,13 +300,20 @@ export function decideLastWrite (
   if (guarded.cause === 'replaced') {
     return { type: 'end', result: 'unknown', summary: 'a later write has replaced its values' }
   }
+  if (health?.failure) return { type: 'undo', reason: health.failure }
   const hasEnded = result === 'good' ? watch.phase === 'done' : watch.isOverdue()
   if (!hasEnded) return { type: 'wait' }
   if (overall.result === 'bad') {
     const reason = reasonOf(overall, record)
     return notUndone('this failure is outside the protection or the freeze', reason)
   }
-  return result === 'good' ? { type: 'end', result, summary } : { type: 'warn', result, summary }
+  if (result !== 'good') return { type: 'warn', result, summary }
+  if (health === null || health.isGoodSince(watch.endedAt ?? 0)) {
+    return { type: 'end', result, summary }
+  }
+  if (!watch.isOverdue()) return { type: 'wait' }
+  const doubt = health.doubt ?? `the health check ${health.name} has no result`
+  return { type: 'warn', result: 'unknown', summary: doubt }
 }
 
 function notUndone (why: string, reason: string): LastWriteAction {

@@ -3,6 +3,7 @@ import type { NewEvent } from '../proposal-record.ts'
 import type { Freeze } from '../protection.ts'
 import type { Retry, Rollout, Stage } from '../rollout-record.ts'
 import type { Baseline, Verdict } from '../verdict/types.ts'
+import type { Failure, Pause } from './reasons.ts'
 import type { Wave } from './waves.ts'
 
 export interface LookFacts {
@@ -41,6 +42,12 @@ export interface Judged {
   isEmpty: boolean
   /** The stage must store these for its later verdicts. */
   habits: Baseline[]
+  /** Set while the canary of a program that was failing has not recovered. */
+  repair?: Pause | null
+  /** Set if an instance that the verdict tolerates has recovered with the earlier values. */
+  outlier?: Failure | null
+  /** Describes an instance that may turn out to be such an outlier. */
+  doubt?: string | null
 }
 
 /** The reason for a second attempt. */
@@ -60,7 +67,7 @@ export interface Advance {
   wave?: PlannedWave
 }
 
-export interface PlannedWave extends Pick<Wave, 'isLong'> {
+export interface PlannedWave extends Omit<Wave, 'counts'> {
   /** After the stages, it gives the trial to all processes that still lack it. */
   reachesAll: boolean
 }

@@ -1,4 +1,4 @@
-import type { Stage } from '../rollout-record.ts'
+import { lastCheckedStagesOf, type Rollout, type Stage } from '../rollout-record.ts'
 
 /**
  * `failed` aborts a rollout, and `unknown` pauses it. Readers of the tenant see the reason, but not
@@ -15,10 +15,10 @@ const secondCallMs = 5000
 /** One failure can come from a proxy in front of the monitoring. */
 const failuresMax = 2
 
-/** The results of a health check during one stage or one wave. The driver makes the calls. */
+/** The health during one stage, wave or last write. The driver makes the calls. */
 export class HealthLog {
-  /** The stage that names the check. */
-  readonly stage: Stage
+  /** The stages that name the checks. Never empty. */
+  readonly stages: Stage[]
   #last: HealthResult | null = null
   /** The failures since the last good result. */
   #failures = 0
@@ -27,8 +27,18 @@ export class HealthLog {
   #calledAt = -Infinity
   #goodAt = -Infinity
 
-  constructor (stage: Stage) {
-    this.stage = stage
+  constructor (stages: Stage[]) {
+    this.stages = stages
+  }
+
+  /** Returns the log for the time after the stages, or null if no check continues. */
+  static afterStages (rollout: Rollout): HealthLog | null {
+    const stages = lastCheckedStagesOf(rollout)
+    return stages.length === 0 ? null : new HealthLog(stages)
+  }
+
+  get name (): string {
+    return [...new Set(this.stages.map(({ check }) => check))].join(' or ')
   }
 
   /** True until the first result, and while a failure waits for the second call. */

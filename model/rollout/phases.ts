@@ -113,6 +113,8 @@ function findFailure (record: ProposalRecord, facts: LookFacts, memory: Memory):
   }
   const bad = judged.find(({ verdict }) => endsStage(verdict))
   if (bad !== undefined) return failureOf(bad.verdict, record)
+  const outlier = judged.at(-1)?.outlier
+  if (outlier) return outlier
   const reason = record.events.length > proposalLimits.events
     ? 'the rollout has paused too often'
     : memory.health?.failure ?? authorRefusal
@@ -128,6 +130,8 @@ function obstacleOf (record: ProposalRecord, facts: LookFacts, { health }: Memor
   if (late?.isEmpty) {
     return pauseFor('empty-ring', `the ring ${labelOf(late.stage!)} no longer has an instance`)
   }
+  const repair = facts.judged.at(-1)?.repair
+  if (repair) return repair
   const doubt = health?.doubt ?? null
   return doubt === null ? null : pauseFor('health-unknown', doubt)
 }

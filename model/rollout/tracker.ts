@@ -1,7 +1,5 @@
 import type { ProposalRecord } from '../proposal-record.ts'
-import {
-  currentStageOf, isTrialStage, labelOf, type Rollout, type Stage,
-} from '../rollout-record.ts'
+import { currentStageOf, labelOf, type Rollout, type Stage } from '../rollout-record.ts'
 import { Watch, type Timing } from '../verdict/watch.ts'
 import type { LookFacts } from './facts.ts'
 import { HealthLog } from './health-log.ts'
@@ -84,14 +82,11 @@ export class Tracker implements Memory {
   }
 
   /** @param rollout with the wave */
-  startWave (rollout: Rollout, { isLong }: Pick<Wave, 'isLong'>): void {
-    const { stages } = rollout
-    const watch = new Watch('stage', { bakeMs: 1000 * holdSecondsOf(stages, { isLong }) })
+  startWave (rollout: Rollout, wave: Omit<Wave, 'counts'>): void {
+    const watch = new Watch('stage', { bakeMs: 1000 * holdSecondsOf(rollout.stages, wave) })
     watch.startBaking()
-    // After the stages, a wave must also pass the last health check of a percentage.
-    const checked = stages.findLast((stage) => isTrialStage(stage) && stage.check !== undefined)
-    const health = isAfterStages(rollout) && checked !== undefined ? new HealthLog(checked) : null
-    this.wave = { watch, health, isLong }
+    const health = isAfterStages(rollout) ? HealthLog.afterStages(rollout) : null
+    this.wave = { watch, health, isLong: wave.isLong }
   }
 
   /**
@@ -173,7 +168,7 @@ function bakeOfStage (rollout: Rollout): Bake {
   watch.restartWaiting(rollout.waitedMs)
   if (stage?.state !== 'baking') return { watch, health: null }
   watch.startBaking(stage.bakedMs)
-  return { watch, health: stage.check === undefined ? null : new HealthLog(stage) }
+  return { watch, health: stage.check === undefined ? null : new HealthLog([stage]) }
 }
 
 function isSameState (a: Stage | undefined, b: Stage | undefined): boolean {

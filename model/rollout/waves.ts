@@ -11,6 +11,8 @@ export interface Size {
   spares?: number
   /** No protection demands stages for its tenant. */
   isCheap: boolean
+  /** Its probes can show a fault that the verdict would tolerate. */
+  canHaveOutlier?: boolean
 }
 
 /**
@@ -24,11 +26,16 @@ export interface Wave {
   counts: number[]
   /** Its processes are canaries for other programs, or no stage follows in which they can fail. */
   isLong: boolean
+  /** It is the last one, and a program can have an outlier, so a probe needs time to fail. */
+  awaitsProbes?: boolean
 }
 
 type Counts = Map<Size, number>
 
 const holdSecondsMax = 10
+
+/** Enough for three failures of a probe that responds. */
+const probeSecondsMin = 10
 
 /**
  * Returns the next wave, or null if the goal is reached. One process comes first, then one of each
@@ -38,6 +45,13 @@ const holdSecondsMax = 10
  * @param hasPassed true after the stages, if one of them has passed
  */
 export function nextWave (programs: readonly Size[], goal: Goal, hasPassed = false): Wave | null {
+  const wave = planWave(programs, goal, hasPassed)
+  if (wave === null || goal !== 'rest' || !programs.some((each) => each.canHaveOutlier)) return wave
+  const isLast = programs.every(({ size, picked }, at) => picked + wave.counts[at]! >= size)
+  return isLast ? { ...wave, awaitsProbes: true } : wave
+}
+
+function planWave (programs: readonly Size[], goal: Goal, hasPassed: boolean): Wave | null {
   const running = programs.filter(({ size }) => size > 0)
   const hasProtected = running.some(({ isCheap }) => !isCheap)
   const cheap = hasProtected ? running.filter(({ isCheap }) => isCheap) : []
@@ -67,9 +81,10 @@ export function nextWave (programs: readonly Size[], goal: Goal, hasPassed = fal
 
 /** Returns the time for which a wave must be healthy before the next one, or the last write. */
 export function holdSecondsOf (
-  stages: readonly StageRequest[], { isLong }: Pick<Wave, 'isLong'>
+  stages: readonly StageRequest[], { isLong, awaitsProbes }: Omit<Wave, 'counts'>
 ): number {
   const watchSeconds = watchSecondsOf(stages)
+  if (awaitsProbes) return Math.max(watchSeconds, probeSecondsMin)
   return isLong ? watchSeconds : Math.min(holdSecondsMax, watchSeconds / 4)
 }
 

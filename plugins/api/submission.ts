@@ -2,6 +2,7 @@
 import type { FastifyReply } from 'fastify'
 import type { Static } from 'typebox'
 import { Type } from '../../lib/schema-type.ts'
+import { causeTexts, resultNames } from '../../model/program-result.ts'
 import { rolloutLimits, stageStates } from '../../model/rollout-record.ts'
 import { programsListedMax, untriedCauses } from '../../model/trial.ts'
 import { referenceTo } from '../http/references.ts'
@@ -59,6 +60,24 @@ export const hasSpare = Type.Optional(Type.Boolean({
   description: 'True if an extra instance of the program tries the values. Nodes up to 0.4.0 omit this field.',
 }))
 
+export const results = Type.Optional(Type.Object({
+  programs: Type.Array(Type.Object({
+    tenant: program.tenant,
+    name: Type.Optional(Type.String({ description: 'Name of the program. A reader has chosen it. Absent with the cause `no-reader`.' })),
+    result: Type.Enum([...resultNames], {
+      description: '`pending`: it tries the change before the last write. `tried`: it has run well with it. ' +
+        '`blocked`: it cannot try it now, so the rollout waits. `untried`: it does not try it, and the rollout continues.',
+    }),
+    cause: Type.Optional(Type.String({
+      description: `With \`blocked\` and \`untried\`. ${Object.entries(causeTexts).map(([cause, text]) => `\`${cause}\`: ${text}.`).join(' ')} Later releases can add causes.`,
+    })),
+  }), { description: `The first ${programsListedMax} programs. Blocked and untried ones come first.` }),
+  counts: Type.Object({
+    blocked: Type.Integer(), untried: Type.Integer(), pending: Type.Integer(), tried: Type.Integer(),
+  }, { description: 'Number of all programs with each result.' }),
+  unmet: Type.Optional(Type.String({ description: 'Before the last write: a tenant whose protection has `requireTrial`, and in which no program tries the change.' })),
+}, { description: 'One result for each program that the change reaches. Nodes up to 0.5.0 omit this field. A rollout keeps it only with a last write since cluster version 6.' }))
+
 export const forecast = Type.Optional(Type.Object({
   programs: Type.Array(Type.Object({
     ...program,
@@ -74,13 +93,14 @@ export const forecast = Type.Optional(Type.Object({
     instances: integer('Number of instances.'),
     cause: Type.Enum([...untriedCauses], {
       description: '`library`: the reader does not announce trials, like the libraries up to 0.3.0. `job`: the program has declared itself a job. ' +
-        '`unwell`: the instances reject their values or keep restarting. `too-large`: the difference has more than 1 MiB.',
+        '`unwell`: the instances reject their values or keep restarting. `too-large`: the difference has more than 8 MiB.',
     }),
     workload: Type.Optional(Type.Boolean({ description: 'True if a controller reports for the instances, and has no spare that could try the values.' })),
   }), { description: `The first ${programsListedMax} groups of instances that get only the last write.` }),
   untriedCount: integer('Number of all these groups.'),
   seconds: integer('Estimate of the time until the end of the watch of the last write, if all instances confirm at once.'),
   gaps,
+  results,
 }, { description: 'How the rollout would run with the present instances. Absent without stages, and before cluster version 4.' }))
 
 /** The member of the response to a dry run with `propose` or `stages`. */

@@ -30,8 +30,9 @@ export function changeGuards (
       const { path } = catalog.existingTenant(tenant)
       const others = protections.filter(isOther)
       if (others.length >= guardLimits.protections) throw new Problem('GUARD_LIMIT_REACHED', { kind: 'protections', limit: guardLimits.protections })
-      const { stages, exempt } = change
-      return { lists: { protections: [...others, { tenant, path, stages, exempt }] }, events }
+      const { stages, exempt, requireTrial } = change
+      const protection = { tenant, path, stages, exempt, ...requireTrial && { requireTrial } }
+      return { lists: { protections: [...others, protection] }, events }
     }
     case 'freeze': {
       const { path } = catalog.existingTenant(tenant)

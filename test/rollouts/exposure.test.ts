@@ -115,7 +115,7 @@ t.test('gives no numbers that would omit an earlier trial, or the instances of a
   const totalWith = (end: Member['end']): number | undefined => {
     const members = [...units.values()].map(({ head }) => head === last!.head ? { ...head, end } : head)
     const facts = { now: view.now, time: Date.now(), gaps: [], members, oversized: new Set<Member>() }
-    return exposureOf(record, new TrialView(id, view.trial, facts), facts.time)!.total
+    return exposureOf(record, new TrialView(id, view.trial, { ...facts, write: view.write }), facts.time)!.total
   }
   t.equal(totalWith(undefined), 3)
   t.equal(totalWith({ how: 'missing', at: view.now, quietSince: view.now, awaitedUntil: Infinity }), undefined)

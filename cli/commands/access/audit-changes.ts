@@ -1,9 +1,10 @@
 import { stderr, stdout } from 'node:process'
 import { buffer } from 'node:stream/consumers'
-import { countText, numberText } from '../../../lib/amounts.ts'
+import { countText, numberText, shortList } from '../../../lib/amounts.ts'
 import type { Tenant } from '../../../presentation/responses.ts'
-import { authorText } from '../../../presentation/author-text.ts'
+import { authorText, bypassText } from '../../../presentation/author-text.ts'
 import { isPushed, refText, withCommitLink } from '../../../presentation/commit-text.ts'
+import { resultText, subjectOf, type ShownResult } from '../../../presentation/program-results.ts'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { callOnce, nullIfRefused, openStreamCall, type StreamCall } from '../../api/call.ts'
@@ -29,7 +30,7 @@ export interface PeriodOptions {
 
 type Approval = 'approved' | 'commit' | 'none' | 'automatic' | 'unknown'
 
-type Change = HistoryChange & { approval: Approval }
+type Change = HistoryChange & { approval: Approval, untried?: ShownResult[] }
 
 const totalTexts: Partial<Record<string, string>> = { commit: 'from a confirmed commit', none: 'without approval' }
 
@@ -44,11 +45,16 @@ export async function auditChanges (tenant: string, options: PeriodOptions): Pro
   let total = 0
   const bypassed = { emergency: 0, skipped: 0 }
   const commits = new Map<string | undefined, number>()
+  const untriedByRollout = new Map<number, ShownResult[]>()
   const send = await openStreamCall(options.url)
   const records = new ReviewRecords(send)
   for await (const page of readPages(send, tenant, options)) {
     const changes: Change[] = []
-    for (const change of page.changes) changes.push({ approval: approvalOf(change), ...await records.complete(change) })
+    for (const change of page.changes) {
+      const untried = await records.untriedOf(change)
+      if (untried.length > 0) untriedByRollout.set(change.rollout!, untried)
+      changes.push({ approval: approvalOf(change), ...await records.complete(change), ...untried.length > 0 && { untried } })
+    }
     if (options.json) stdout.write(changes.map((change) => `${toJsonText(change)}\n`).join(''))
     else await printChanges(changes, records, total === 0)
     total += changes.length
@@ -72,6 +78,9 @@ export async function auditChanges (tenant: string, options: PeriodOptions): Pro
   stderr.write(`${countText(total, 'change')}: ${totals.join(', ')}.\n`)
   if (bypassed.emergency > 0) stderr.write(`${countText(bypassed.emergency, 'change')} in an emergency.\n`)
   if (bypassed.skipped > 0) stderr.write(`${countText(bypassed.skipped, 'change')} with skipped stages.\n`)
+  for (const [id, untried] of untriedByRollout) {
+    for (const each of untried) stderr.write(`Rollout ${id}, ${escapeLine(subjectOf(each))}: ${resultText(each)}.\n`)
+  }
   for (const [ref, number] of commits) {
     const evidence = ref === undefined ? 'only the author states' : `CI confirms ${escapeLine(refText(ref))}`
     stderr.write(`${countText(number, 'change')} with a commit that ${evidence}.\n`)
@@ -128,7 +137,10 @@ function blockOf (row: string[]): string {
   return `${lines.join('\n    ')}\n`
 }
 
-function rowOf (change: Change, review: string | undefined): string[] {
+function rowOf (change: Change, reviewed: string | undefined): string[] {
+  // Programs read the text of a change with skipped stages.
+  const untried = bypassText(change) === undefined ? change.untried : undefined
+  const review = untried ? `${reviewed}, UNTRIED by ${shortList(untried.map(subjectOf))}` : reviewed
   const { revision, timestamp, author, approval, message = '' } = change
   const marks = {
     approved: review!,

@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 import { escapeLine } from '../../../lib/escape-controls.ts'
 import { isWithin } from '../../../model/names.ts'
 import type { StageRequest } from '../../../model/rollout-record.ts'
-import { statusOf, type ProtectionList, type ShownProtection } from '../../../presentation/protection.ts'
+import { statusOf, type ShownProtection } from '../../../presentation/protection.ts'
 import { tenantPath } from '../../api/paths.ts'
 import { callProtection, listProtections, tenantNameOf } from '../../api/protections.ts'
 import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
@@ -15,6 +15,7 @@ import { stagesOption } from '../../writes/write-options.ts'
 interface Options extends NodeOptions {
   stages?: StageRequest[]
   exempt?: string[]
+  requireTrial?: true
 }
 
 export default function protect (command: Command): void {
@@ -24,35 +25,35 @@ export default function protect (command: Command): void {
     .argument('[tenant]', 'Name or id of a tenant. A list includes its ancestors and descendants.')
     .addOption(stagesOption('The stages, such as 5%:10m,25%:30m. none lifts the protection of an ancestor for this tenant and its descendants.'))
     .option('--exempt <collections...>', 'Names of collections that need no stages, and that a freeze does not stop, such as kill switches')
+    .option('--require-trial', 'Store a change only if a program inside the protection has tried it')
     .option('--json', 'Print JSON')
     .action(run)
     .addHelpText('after', `
 Examples:
   changewell protect acme/production --stages 5%:10m,25%:30m
   changewell protect acme/production --stages 5%:10m --exempt switches leases
+  changewell protect acme/production --stages 5%:10m --require-trial
   changewell protect acme/production/sandbox --stages none
   changewell protect`)
 }
 
 async function run (tenant: string | undefined, options: Options, command: Command): Promise<void> {
-  const { url, json, stages, exempt = [] } = options
+  const { url, json, stages, exempt = [], requireTrial } = options
+  if (requireTrial && !stages?.length) command.error('--require-trial needs --stages with at least one stage, because the command replaces the whole protection')
   if (stages === undefined && exempt.length > 0) command.error('--exempt needs --stages, because the command replaces the whole protection')
   if (stages === undefined) return await list(tenant, options)
   if (tenant === undefined) command.error('missing tenant. Name it before the options.')
   const before = await listProtections(url)
-  const set = await callProtection<ShownProtection>(url, 'PUT', `${tenantPath(tenant)}/protection`, { stages, exempt })
+  const set = await callProtection<ShownProtection>(url, 'PUT', `${tenantPath(tenant)}/protection`, { stages, exempt, requireTrial })
   if (json) printJson(set)
   else stdout.write(`${protectionText(set)}\n`)
-  const dropped = exemptionsOf(before, set.tenant).filter((name) => !set.exempt.includes(name))
+  const nearest = before.protections.findLast((each) => isWithin(set.tenant, each.tenant))
+  if (nearest?.requireTrial && !requireTrial && stages.length > 0) printWarning('a trial is no longer required. To keep this rule, repeat --require-trial.')
+  const dropped = (nearest?.exempt ?? []).filter((name) => !set.exempt.includes(name))
   if (dropped.length > 0 && stages.length > 0) printWarning(`no longer exempt: ${dropped.join(', ')}. To keep an exemption, repeat it in --exempt.`)
   for (const own of before.protections.filter((each) => each.tenant.startsWith(`${set.tenant}/`))) {
     stderr.write(`A descendant keeps its own setting. ${protectionText(own)}\n`)
   }
-}
-
-/** Returns the exemptions of the nearest setting. */
-function exemptionsOf ({ protections }: ProtectionList, tenant: string): string[] {
-  return protections.findLast((each) => isWithin(tenant, each.tenant))?.exempt ?? []
 }
 
 async function list (reference: string | undefined, { url, json }: Options): Promise<void> {

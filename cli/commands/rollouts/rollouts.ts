@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 import { count, shortList } from '../../../lib/amounts.ts'
 import type { ProposalSummary, RolloutDetails, RolloutPage } from '../../../presentation/responses.ts'
 import { exposureText } from '../../../presentation/caught.ts'
+import { resultCountsText, resultText, subjectOf, type ShownResults } from '../../../presentation/program-results.ts'
 import { authorText } from '../../../presentation/author-text.ts'
 import { commitText, withCommitLink } from '../../../presentation/commit-text.ts'
 import { isInWaves, returningText } from '../../../presentation/rollout-progress.ts'
@@ -125,7 +126,7 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
   }
   if (json) return printJson(rollout)
   const { changeCount, unstaged = 0, tenants, author, approver, message, stages, events, gaps } = rollout
-  const { isWatched, verdict, programs = [] } = rollout
+  const { isWatched, verdict, programs = [], results } = rollout
   const facts = {
     state: stateText(rollout),
     progress: progressText(rollout),
@@ -154,10 +155,16 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
     describeChanges((await readProposal(url, id)).proposal),
     table([[stageHeading, 'STATE', 'TIME', 'LEFT', 'CHECK', countHeading], ...stageRows]),
     ...programs.length === 0 ? [] : [programsTable(programs)],
+    ...results?.programs.length ? [resultsTable(results)] : [],
     ...starting.length === 0 ? [] : [starting.map(({ line }) => `${line}\n`).join('')],
     table(events.map((event) => [timeText(event.timestamp), eventText(event)])),
   ].join('\n'))
   if (gaps.length > 0) printWarning(`${instanceNoun(stderr)}s can be missing. ${gaps.join(' ')}`)
+}
+
+function resultsTable (results: ShownResults): string {
+  const rows = results.programs.map((each) => [visibleLine(subjectOf(each)), resultText(each)])
+  return `Results: ${resultCountsText(results)}\n${table(rows)}`
 }
 
 function progressText (rollout: ProposalSummary): string | undefined {

@@ -111,6 +111,7 @@ function canApprove ({ admin, write, approve = [] }: Caller, tenant: string): bo
 
 function pauseAdvice ({ actions, pauseCause }: Proposal): string {
   if (pauseCause === 'other-rollout') return 'It continues by itself after the other rollout.'
+  if (pauseCause === 'untried') return 'It continues when a program can try the change. To store it untried, finish the rollout.'
   if (pauseCause === 'recovering') return 'It continues when the programs have recovered.'
   const kept = 'The canaries keep the new values, and the time does not count.'
   // The node offers a pause during a pause only if no person holds the rollout.

@@ -84,7 +84,7 @@ test('pauses a new rollout until the workload and its spare are back', async (t)
   await rollouts.start(stages)
   await clock.pass(5 * minute)
   t.equal(rollouts.record.state, 'paused')
-  t.match(reasonOf('paused'), 'The controller of web0 in acme does not report.')
+  t.match(reasonOf('paused'), 'web0 in acme cannot try the change now: its controller does not report')
   t.equal(await result(), 'good')
 })
 

@@ -1,6 +1,7 @@
 import type { Review } from '../../../../model/access.ts'
 import { stagesText } from '../../../../model/stage-notation.ts'
 import { authorText, bypassText } from '../../../../presentation/author-text.ts'
+import { resultWarnings } from '../../../../presentation/program-results.ts'
 import { undoHint } from '../../../writes/listed-changes.ts'
 import { eventNotice } from './event-notice.ts'
 import type { ProposalEvent, SeenProposal } from './event-reader.ts'
@@ -32,7 +33,10 @@ export class RolloutWatch {
     const { type, sequence, pauseCause, identity } = event
     const notice = eventNotice(event, proposal.changes)
     if (type === 'started' || (type === 'approved' && proposal.stages !== undefined)) return startNotice(event, proposal)
-    if (type === 'unconfirmed') return { ...notice, lines: [...notice.lines, undoHint(proposal.revision!)] }
+    if (type === 'unconfirmed') {
+      const untried = proposal.results ? resultWarnings(proposal.results) : []
+      return { ...notice, lines: [...notice.lines, ...untried, undoHint(proposal.revision!)] }
+    }
     if (type === 'undone') return isUndoneByCluster(proposal) ? notice : null
     if (type === 'paused' && pauseCause === 'frozen') return null
     const needsPerson = type === 'paused' && (pauseCause === 'manual' || pauseCause === 'restored' || identity !== undefined)
@@ -98,19 +102,21 @@ function pauseNotice (event: ProposalEvent, { state, events, changes }: SeenProp
 
 /** Returns null if another event or an undo has ended the rollout. */
 function endNotice (event: ProposalEvent, proposal: SeenProposal): Notice | 'later' | null {
-  const { state, events, isWatched, verdict, revision, stages, changes } = proposal
+  const { state, events, isWatched, verdict, revision, stages, changes, results } = proposal
   if (isWatched === true) return 'later'
   const isUndone = state === 'undone' && (verdict === undefined || isUndoneByCluster(proposal))
   if (isUndone || events.some(({ type }) => type === 'unconfirmed')) return null
   const notice = eventNotice(event, changes)
   const skipped = stages!.filter((stage) => stage.state === 'skipped').map(({ ring }) => ring)
+  // Only a rollout before cluster version 6 lacks results.
+  const withoutResults = skipped.length > 0 ? [`STAGES SKIPPED: ${skipped.join(', ')}`] : []
   const bypass = event.identity === undefined ? undefined : bypassText({ skippedBy: event.identity })
   const lines = [
     ...notice.lines,
-    ...bypass !== undefined ? [bypass] : skipped.length > 0 ? [`STAGES SKIPPED: ${skipped.join(', ')}`] : [],
+    ...bypass !== undefined ? [bypass] : results ? resultWarnings(results) : withoutResults,
     ...verdict === undefined ? [] : [`${verdict.result === 'good' ? 'Result' : 'Not confirmed'}: ${verdict.summary}`],
     ...state === 'applied' ? [undoHint(revision!)] : [],
   ]
-  const fields = { ...notice.fields, revision, skippedBy: event.identity, result: verdict?.result }
+  const fields = { ...notice.fields, revision, skippedBy: event.identity, result: verdict?.result, results }
   return { ...notice, lines, fields }
 }

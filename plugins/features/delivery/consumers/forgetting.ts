@@ -5,6 +5,9 @@ import { isReporting, programOf, wasRefused, type Roster, type Sighting } from '
 const endsPerProcess = 4
 const endsMin = 200
 
+/** The last process of a program that can come back stays this much longer, so that a rollout names a daily job. */
+const lastProcessMs = 24 * 3_600_000
+
 interface Entry {
   key: string
   owner: string
@@ -14,6 +17,8 @@ interface Entry {
   endedAt: number
   /** It was running when its node stopped, so it can still return. */
   isMissing: boolean
+  /** It is a job, or has not said goodbye. */
+  canReturn: boolean
 }
 
 /**
@@ -41,8 +46,9 @@ export function findForgettable (
   kept.sort((a, b) => Number(a.endedAt < Infinity) - Number(b.endedAt < Infinity))
   for (const entry of ended.sort((a, b) => b.endedAt - a.endedAt)) {
     const room = rooms.get(entry.program) ?? endsMin
+    const extraMs = entry.canReturn && !rooms.has(entry.program) ? lastProcessMs : 0
     rooms.set(entry.program, room - 1)
-    if (room > 0 && entry.endedAt >= oldest) kept.push(entry)
+    if (room > 0 && entry.endedAt + extraMs >= oldest) kept.push(entry)
     else keys.push(entry.key)
   }
   const share = shareOf(kept, placesMax)
@@ -59,7 +65,9 @@ export function findForgettable (
 function entryOf (key: string, sightings: ReadonlyMap<Roster, Sighting>, ends: Map<Roster, number>): Entry {
   const all = [...sightings.values()]
   const { owner, report } = all.find((each) => each.report !== undefined) ?? all[0]!
-  const entry = { key, owner, program: `${report && programOf(report)} ${owner}`, places: 0, endedAt: 0, isMissing: false }
+  const canReturn = report !== undefined && (report.job === true || !all.some((each) => each.report?.stopped))
+  const program = `${report && programOf(report)} ${report?.job} ${owner}`
+  const entry = { key, owner, program, places: 0, endedAt: 0, isMissing: false, canReturn }
   for (const [roster, each] of sightings) {
     const isPresent = isReporting(each) || each.stream === 'open' || wasRefused(roster, each)
     entry.places += each.places

@@ -39,13 +39,13 @@ export const graceMs = 8000
 export const returnMs = 35_000
 
 /** A workload is expected for this time without its controller. It may still run with the old values. */
-const missingMs = 15 * 60_000
+export const missingMs = 15 * 60_000
 
 /** The time for a controller to restart, or for another one to take over. */
 const controllerReturnMs = 120_000
 
 /** The time for a process to get from its first copy to its first report. */
-const openingMs = 10_000
+export const openingMs = 10_000
 
 /** A report that a process has sent just before its end can arrive this much later. */
 const lastReportMs = 2000

@@ -7,13 +7,14 @@ import {
   approvalOf, proposalLimits, type NewEvent, type ProposalContent, type ProposalRecord, type ProposalState,
   type Transition,
 } from '../../../../model/proposal-record.ts'
-import { withoutTrial } from '../../../../model/rollout-record.ts'
+import { withoutTrial, type Rollout } from '../../../../model/rollout-record.ts'
 import type { AccessCheck, WriteDraft } from '../../../../model/types.ts'
 import { findInheritedConflict, findProposalConflict } from '../../../../storage/plan/proposal-conflict.ts'
 import { readProposalContent } from '../../../../storage/read/proposals.ts'
 import { assertNoOtherRollout } from './other-rollouts.ts'
 import { finishedRollout } from './stages.ts'
 import { memoryOf } from '../../../writes/memory-of.ts'
+import { Outlook } from '../trials/outlook.ts'
 import { authorRefusal } from './author.ts'
 import { checksOf } from './checks.ts'
 import { detailOf } from './problem-detail.ts'
@@ -125,13 +126,23 @@ async function applyingWrite (
   const marked = content.mark && { mark: content.mark }
   if (rollout === undefined) return { ...finalWrite(record, content, transition), ...marked }
   if (record.state !== 'open') {
-    const write = finalWrite(record, content, { ...transition, rollout: finishedRollout(database, rollout) })
+    const write = finalWrite(record, content, { ...transition, rollout: await finishedEarly(app, request, record) })
     if (database.clusterVersion >= 4) write.attribution!.review!.skippedBy = decided.event!.identity ?? 'anonymous'
     return write
   }
   await assertCanStart(app, request, record, content, transition)
   const started = { ...rollout, clusterId: database.clusterId! }
   return { ...conditionalWrite(record, content, { ...transition, state: 'running', rollout: started }, []), ...marked }
+}
+
+/** No program counts as tried, because none has had its full time. */
+async function finishedEarly (
+  { database, trials }: FastifyInstance, request: FastifyRequest, record: ProposalRecord
+): Promise<Rollout> {
+  const finished = finishedRollout(database, record.rollout!)
+  if (database.clusterVersion < 6) return finished
+  const outlook = new Outlook(database, await trials.view(request.owner, record), finished)
+  return { ...finished, results: outlook.finalResults(false) }
 }
 
 /** The write that starts a rollout has no operations, so the leader would check nothing. */

@@ -4,6 +4,7 @@ import { groupBy } from '../../../../lib/group-by.ts'
 import { assertClusterVersion } from '../../../../model/cluster-version.ts'
 import { isWithin, parentOf } from '../../../../model/names.ts'
 import { Problem } from '../../../../model/problem.ts'
+import type { Results } from '../../../../model/program-result.ts'
 import { proposalLimits, type ProposalContent, type ProposalRecord, type ProposedChange } from '../../../../model/proposal-record.ts'
 import {
   isStageOf, isTrialStage, labelOf, ownLabelOf, rolloutLimits, watchSecondsOf, withoutRings, type Rollout,
@@ -236,11 +237,14 @@ export async function planOverrides (
 }
 
 /** Returns a rollout in which the last write has replaced the stages that have not passed, and is being watched. */
-export function finishedRollout (database: Database, { isHeld, waitedMs, ...rollout }: Rollout): Rollout {
+export function finishedRollout (
+  database: Database, { isHeld, waitedMs, ...rollout }: Rollout, results?: Results
+): Rollout {
   const { clusterVersion, clusterId } = database
   const stages = rollout.stages.map(({ habits, ...stage }): Stage => stage.state === 'passed' ? stage : { ...stage, state: 'skipped' })
   const watchSeconds = watchSecondsOf(stages)
-  return { ...rollout, stages, ...clusterVersion >= 4 && { watchSeconds, clusterId: clusterId! } }
+  const watched = clusterVersion >= 4 && { watchSeconds, clusterId: clusterId! }
+  return { ...rollout, stages, ...watched, ...clusterVersion >= 6 && results && { results } }
 }
 
 /** Returns the puts that determine the values after the write, by the name of their tenant. */

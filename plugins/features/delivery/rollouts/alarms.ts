@@ -54,6 +54,8 @@ export class RolloutAlarms {
    * @param part the trial of one rollout, which has picked the consumer
    */
   addRefusal (part: string, report: Report): void {
+    // Only the leader knows whether the cluster was well meanwhile.
+    if (report.rejected!.cutOff === true) return
     // A part starts with the id of its rollout.
     const id = parseInt(part)
     this.#refusals.set(id, { part, report })

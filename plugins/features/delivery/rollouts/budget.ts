@@ -6,11 +6,9 @@ import {
 } from '../../../../model/trial.ts'
 import type { Member } from '../consumers/members.ts'
 import type { LeaderContext } from '../proposals/keeper.ts'
-import { isRunning, type ReachedProgram, type Unit } from '../trials/programs.ts'
+import { isRunning, restartMsMax, type ReachedProgram, type Unit } from '../trials/programs.ts'
+import { isAbandoned, mayBeVictim } from '../trials/succession.ts'
 import type { TrialView } from '../trials/trial-view.ts'
-
-/** A process counts as restarting for at most this time. It exceeds the default ready timeout. */
-export const restartMsMax = 180_000
 
 /** A process that no look has seen restart for this time is forgotten. */
 const memoryMs = 3_600_000
@@ -18,7 +16,8 @@ const memoryMs = 3_600_000
 /**
  * Limits the restarts that all rollouts and withdrawals cause together to a quarter of each
  * program. A process is restarting while it is starting, or has not confirmed the trial that the
- * records give it. The methods do not wait, so two looks cannot spend the same room.
+ * records give it. A canary that the values may have ended counts too, while its place waits for
+ * it. The methods do not wait, so two looks cannot spend the same room.
  */
 export class Budget {
   readonly #context: Pick<LeaderContext, 'database' | 'now'>
@@ -78,7 +77,7 @@ export class Budget {
 
   /** Sorts the picks of the units that a step is to restart. */
   #sort (
-    { programs }: TrialView, unitsOf: (program: ReachedProgram) => Unit[]
+    { programs, part, now }: TrialView, unitsOf: (program: ReachedProgram) => Unit[]
   ): { fitting: Set<string>, waiting: Set<string> } {
     this.#forget()
     const trials = this.#trials()
@@ -91,7 +90,9 @@ export class Budget {
         .filter((unit) => isRunning(unit) && !isSpare(unit))
       const restarting = this.#restartingOf(running, partsByPick(trials, program.id))
       const size = Math.max(running.length, program.places.length + program.free.length)
-      let room = quarterOf(size) - restarting.size
+      const victims = program.places.filter((place) => (
+        !isAbandoned(place, now) && mayBeVictim(place.unit!.head, part!)))
+      let room = quarterOf(size) - restarting.size - victims.length
       for (const unit of units) {
         // A process that is already restarting takes no further room.
         const needsRoom = !restarting.has(unit) && !isSpare(unit)

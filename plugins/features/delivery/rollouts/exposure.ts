@@ -57,8 +57,9 @@ function rankOf ({ failure }: Canary): number {
 }
 
 /** The processes of one place count as one instance if they have the same name. */
-function canariesOf ({ places, units }: ReachedProgram, part: string): Canary[] {
-  const canaries: Canary[] = []
+function canariesOf ({ places, units, returned }: ReachedProgram, part: string): Canary[] {
+  const canaries = returned.map(({ head: { tenant, name, instance } }): Canary => (
+    { tenant, name, instance, failure: 'unready' }))
   for (const { picks } of places) {
     const byName = new Map<string, Canary>()
     for (const { head } of picks.flatMap((pick) => units.get(pick) ?? [])) {

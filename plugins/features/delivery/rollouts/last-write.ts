@@ -5,6 +5,7 @@ import {
 import { noReach, type GuardReach } from '../../../../model/protection.ts'
 import type { Rollout } from '../../../../model/rollout-record.ts'
 import { decideLastWrite, type LastWriteVerdicts } from '../../../../model/rollout/decide.ts'
+import { HealthLog } from '../../../../model/rollout/health-log.ts'
 import { shortText, type Failure } from '../../../../model/rollout/reasons.ts'
 import type { WriteDraft } from '../../../../model/types.ts'
 import type { Baseline, Verdict } from '../../../../model/verdict/types.ts'
@@ -16,10 +17,15 @@ import { ownerOfProposal } from '../../../../storage/rows/proposals.ts'
 import type { VerdictQuery } from '../consumers/inquiries.ts'
 import { assertApplied, conflictCodes, stepWrite } from '../proposals/step-writes.ts'
 import type { RolloutContext } from './context.ts'
+import { lastTargetsOf } from './last-targets.ts'
 import { queryFor } from './queries.ts'
+import { updateHealth } from './stage-health.ts'
 import { isRefusal } from './write-errors.ts'
 
 const lookMs = 1000
+
+/** The interval between two calls of a health check. */
+const healthMs = 5000
 
 /** A new plan of the undo can succeed after these errors. */
 const temporaryCodes: readonly ProblemCode[] = [...conflictCodes, 'WRITE_TIMEOUT', 'HOOK_FAILED']
@@ -31,6 +37,8 @@ export class LastWriteRun {
   readonly #context: RolloutContext
   readonly #term: number
   readonly #watch: Watch
+  readonly #health: HealthLog | null
+  #checkedAt = -Infinity
   #habits: Baseline[] | undefined
   #lookAt = 0
   /** The ids of the guarded tenants that the undo would change, as of one state of the guards. */
@@ -40,6 +48,7 @@ export class LastWriteRun {
     this.#context = context
     this.#term = term
     this.#watch = new Watch('last-write', { bakeMs: record.rollout!.watchSeconds! * 1000 })
+    this.#health = HealthLog.afterStages(record.rollout!)
   }
 
   isDue (): boolean {
@@ -86,16 +95,38 @@ export class LastWriteRun {
     const overall = await judge(ownerOfProposal(record), query)
     const guarded = overall.result === 'bad' ? await this.#judgeGuarded(record, query) : null
     this.#habits = overall.habits
-    return { overall, guarded: guarded ?? overall }
+    if (this.#isHealthDue(overall, lookedAt)) {
+      this.#checkedAt = lookedAt
+      void updateHealth(this.#context, this.#health, async (stage, check) => {
+        const narrowed = await this.#narrowToGuards(record, query) ?? query
+        return await lastTargetsOf(this.#context, record, narrowed, stage, check)
+      })
+    }
+    return { overall, guarded: guarded ?? overall, health: this.#health }
+  }
+
+  #isHealthDue ({ cause }: Verdict, now: number): boolean {
+    // Instances can fail a check while they restart.
+    if (this.#health === null || cause === 'starting') return false
+    const needsLastResult = this.#checkedAt < (this.#watch.endedAt ?? -Infinity)
+    return needsLastResult || now >= this.#checkedAt + healthMs
+  }
+
+  /** Returns null if all consumers can cause an undo. */
+  async #judgeGuarded (record: ProposalRecord, query: VerdictQuery): Promise<Verdict | null> {
+    const guarded = await this.#narrowToGuards(record, query)
+    return guarded && await this.#context.judge(ownerOfProposal(record), guarded)
   }
 
   /**
-   * An undo passes protections and freezes, and any reader can invent a failure. Returns the
-   * verdict of only the consumers inside the freezes that the undo would reach, or else inside the
+   * An undo passes protections and freezes, and any reader can invent a failure. Returns a query
+   * for only the consumers inside the freezes that the undo would reach, or else inside the
    * protections. Returns null without both.
    */
-  async #judgeGuarded (record: ProposalRecord, query: VerdictQuery): Promise<Verdict | null> {
-    const { database, judge } = this.#context
+  async #narrowToGuards (
+    record: ProposalRecord, query: VerdictQuery
+  ): Promise<VerdictQuery | null> {
+    const { database } = this.#context
     const guards = Guards.of(database.settings)
     if (guards === null) return null
     if (this.#reached?.guards !== guards) {
@@ -107,7 +138,7 @@ export class LastWriteRun {
     const { holders } = this.#reached
     const includes = (id: number): boolean => (
       query.includes!(id) && guards.isUnder(database.catalog, id, holders))
-    return await judge(ownerOfProposal(record), { ...query, includes })
+    return { ...query, includes }
   }
 
   async #reachOfUndo (record: ProposalRecord): Promise<GuardReach> {

@@ -1,4 +1,5 @@
 /* Plans the action `advance`: how a rollout continues before, between and after its stages. */
+import type { Results } from '../../../../model/program-result.ts'
 import type {
   NewEvent, ProposalContent, ProposalRecord,
 } from '../../../../model/proposal-record.ts'
@@ -18,8 +19,14 @@ export type NextStep =
   | { type: 'pause', pause: Pause }
   /** A stage or a wave. Only a stage with rings has overrides. */
   | { type: 'start', advance: Advance, overrides?: Overrides | undefined }
-  /** `reason` says why some processes have not had the trial. */
-  | { type: 'last-write', reason?: string }
+  | LastWrite
+
+export interface LastWrite {
+  type: 'last-write'
+  /** Says why some processes have not had the trial. */
+  reason?: string | undefined
+  results?: Results
+}
 
 export interface NextStepInput {
   database: Database
@@ -40,7 +47,7 @@ export async function planNextStep (input: NextStepInput): Promise<NextStep> {
   if (obstacle) return { type: 'pause', pause: obstacle }
 
   for (const [at, stage] of stages.entries()) {
-    if (stage.state !== 'pending') continue
+    if (stage.state !== 'pending' && !trial?.mustRepeat(stage)) continue
     const start = await planStart(input, stage)
     if (start === null) continue
     if ('pauseCause' in start) return { type: 'pause', pause: start }
@@ -51,11 +58,19 @@ export async function planNextStep (input: NextStepInput): Promise<NextStep> {
     const reason = 'no ring has an instance that would get the values, so nothing can be tested'
     return { type: 'pause', pause: pauseFor('no-consumers', reason) }
   }
-  const next = trial?.widenRest(input.hasReachedAll ? 'newcomers' : 'rest')
-  if (next?.type === 'limit') return { type: 'last-write', reason: next.reason }
-  if (next?.type !== 'wave') return { type: 'last-write' }
-  const widened = { ...rollout, stages: skipPending(stages), trial: next.trial }
-  return { type: 'start', advance: { rollout: widened, wave: next.wave } }
+  if (trial === null) return { type: 'last-write' }
+  const staged = { ...rollout, stages: skipPending(stages) }
+  const next = trial.widenRest(input.hasReachedAll ? 'newcomers' : 'rest')
+  if (next.type === 'wave') {
+    const widened = { ...staged, trial: next.trial }
+    return { type: 'start', advance: { rollout: widened, wave: next.wave } }
+  }
+
+  const outlook = trial.outlookOf(staged)
+  const pause = outlook.findPause(true)
+  if (pause !== null) return { type: 'pause', pause }
+  const reason = next.type === 'limit' ? next.reason : undefined
+  return { type: 'last-write', reason, results: outlook.finalResults(true) }
 }
 
 /** Returns null if the stage has no consumer, and is skipped. */
@@ -81,10 +96,15 @@ function isDemanded ({ database, record }: NextStepInput, stage: Stage): boolean
 function advanceOf ({ rollout, wave, stage, gap }: StageStart, at: number): Advance {
   const event: NewEvent = { type: 'stage-started', ring: labelOf(stage) }
   if (gap !== undefined) event.reason = gap
+  // The later stages of the same tenants also follow a stage that is repeated.
+  const reopened = (later: Stage): Stage => {
+    const follows = isTrialStage(later) && later.group?.tenants[0] === stage.group?.tenants[0]
+    return follows ? { ...later, state: 'pending', bakedMs: 0 } : later
+  }
   const stages: Stage[] = [
     ...skipPending(rollout.stages.slice(0, at)),
-    { ...stage, state: 'confirming' },
-    ...rollout.stages.slice(at + 1),
+    { ...stage, state: 'confirming', bakedMs: 0 },
+    ...rollout.stages.slice(at + 1).map(reopened),
   ]
   return { rollout: { ...rollout, stages }, event, ...wave && { wave } }
 }

@@ -25,9 +25,10 @@ import type { Budget } from './budget.ts'
 import type { RolloutContext } from './context.ts'
 import { exposureOf } from './exposure.ts'
 import { freezeOf } from './frozen.ts'
-import { planNextStep } from './next-step.ts'
+import { planNextStep, type LastWrite } from './next-step.ts'
+import { Outages } from './outages.ts'
 import { waitsForOther, waitsForWithdrawal } from './overlap.ts'
-import { checkStageHealth } from './stage-health.ts'
+import { updateHealth } from './stage-health.ts'
 import { isRefusal, phaseAfterRefusal } from './write-errors.ts'
 
 /** The interval between two looks while a wave waits for the budget. */
@@ -49,6 +50,7 @@ export class RolloutRun {
   readonly #term: number
   readonly #budget: Budget
   readonly #tracker: Tracker
+  readonly #outages: Outages
   /** As of the start of the last look, or of the last own step. */
   #record: ProposalRecord
   #lookAt = 0
@@ -64,6 +66,7 @@ export class RolloutRun {
     this.#term = term
     this.#record = record
     this.#tracker = new Tracker(record.rollout!)
+    this.#outages = new Outages(record.rollout!)
   }
 
   isDue (record: ProposalRecord): boolean {
@@ -127,8 +130,11 @@ export class RolloutRun {
       if (this.#record.rollout!.trial === undefined || isRestored) return null
       const view = await this.#context.viewTrial(this.#record)
       this.#baselines = view.keepBaselines(this.#baselines)
+      view.hadOutage = this.#outages.note(view)
       const trial = view.fillPlaces()
       if (trial !== null) await this.#storePlaces(trial)
+      const returned = this.#context.database.clusterVersion >= 6 ? view.returnOutliers() : null
+      if (returned !== null) await this.#storePlaces(returned)
       // A move that must wait stays in the view, so that its process counts as late, and the loss
       // does not decide the verdict.
       const moved = view.movePlaces()
@@ -150,15 +156,10 @@ export class RolloutRun {
     this.#frozen = { list, freeze: await freezeOf(database, this.#record) }
   }
 
-  /** Calls the check in the background, so that a slow one delays no other rollout. */
   #checkHealth (log: HealthLog | null, audiences: Audiences): void {
-    const now = this.#context.now()
-    if (log === null || !log.isDue(now)) return
-    log.startCall(now)
-    void checkStageHealth(this.#context, log.stage, audiences.of(log.stage)).then((health) => {
-      const isNews = log.endCall(health)
-      if (isNews) this.#lookAgainIn(0)
-    })
+    const updating = updateHealth(this.#context, log, async (stage, check) => (
+      await audiences.of(stage)?.healthTargets(stage, check) ?? []))
+    void updating.then((isNews) => { if (isNews) this.#lookAgainIn(0) })
   }
 
   async #act (phase: Phase, observation: Observation): Promise<void> {
@@ -208,7 +209,7 @@ export class RolloutRun {
             ? stepWrite(record, transition)
             : stageWrite(record, content, next.overrides, transition))
         case 'last-write':
-          return await this.#makeLastWrite(content, next.reason)
+          return await this.#makeLastWrite(content, next)
       }
     } catch (error) {
       if (!isRefusal(error)) throw error
@@ -246,10 +247,10 @@ export class RolloutRun {
     this.#lookAgainIn(0)
   }
 
-  async #makeLastWrite (content: ProposalContent, reason: string | undefined): Promise<void> {
+  async #makeLastWrite (content: ProposalContent, { reason, results }: LastWrite): Promise<void> {
     const { database } = this.#context
     const event = { type: 'finished', ...reason !== undefined && { reason } } as const
-    const rollout = finishedRollout(database, this.#record.rollout!)
+    const rollout = finishedRollout(database, this.#record.rollout!, results)
     const write = finalWrite(this.#record, content, {
       state: 'applied', event, rollout, term: this.#term,
     })

@@ -191,7 +191,7 @@ export class TrialDelivery {
     if (reader === null || trials.length === 0) return noTrial
     // The tenant can be renamed during the read.
     const tenant = reader.name
-    const bytesMax = trials.length * trialLimits.bytes
+    const bytesMax = Math.min(trials.length * trialLimits.bytes, trialLimits.bytesPerProcess)
     const differences = await readDifferences(this.#database, writes, reader, inherit, bytesMax)
     if (differences === null) return noTrial
     return encodeLines(trials, differences, tenant, inherit)

@@ -1,6 +1,8 @@
 import {
   isRolling, isWithdrawing, type ProposalContent,
 } from '../../../../model/proposal-record.ts'
+import type { Protection } from '../../../../model/protection.ts'
+import { isSealed } from '../../../../model/sealed/format.ts'
 import { trialLimits } from '../../../../model/trial.ts'
 import type { Database } from '../../../../storage/database/database.ts'
 import {
@@ -10,12 +12,17 @@ import { findProposalConflict } from '../../../../storage/plan/proposal-conflict
 import { readProposalContent } from '../../../../storage/read/proposals.ts'
 import type { TenantNode } from '../../../../storage/rows/catalog.ts'
 import { headOf, type StoredChange } from '../../../../storage/rows/change.ts'
+import { asOfNow } from '../../../../storage/rows/guards.ts'
+import { areRelated } from '../proposals/related.ts'
+import { operationOf } from '../proposals/step-writes.ts'
 
-/**
- * The names of the collections in which a reader gets a change. Null if the changes are too large
- * for a trial.
- */
-export type Reach = ReadonlySet<string> | null
+/** The changes that a reader gets. Null if they are too large for a trial. */
+export type Reach = {
+  /** The names of their collections. */
+  collections: ReadonlySet<string>
+  /** Those with a new sealed value. */
+  sealed: ReadonlySet<string>
+} | null
 
 /**
  * Returns true if the trial of a write that will not be made could hide another write: one that has
@@ -36,10 +43,14 @@ export class Effect {
   readonly write: PendingWrite
   /** The ids of the top-level tenants of the write. */
   readonly tops: ReadonlySet<number>
+  /** The names of the collections to which the write puts a sealed value. */
+  readonly sealed: ReadonlySet<string>
   readonly #database: Database
   readonly #content: ProposalContent
   /** Valid until the next change that can alter the effect. */
   #canHideWrite: Promise<boolean> | undefined
+  /** Valid for these settings, until the next change that can alter the effect. */
+  #protections: { settings: unknown, list: Protection[] } | undefined
   /** The revision at which this object was created. */
   readonly #createdAt: number
   /** By tenant id: the last revision that can have changed the effect on it and its descendants. */
@@ -52,6 +63,7 @@ export class Effect {
     this.#content = content
     this.#createdAt = database.revision
     this.write = new PendingWrite(content)
+    this.sealed = sealedCollectionsOf(content.changes)
     const topNames = this.tenants.map((name) => name.split('/', 1)[0]!)
     this.tops = new Set(topNames.flatMap((name) => database.catalog.tenantByName(name)?.id ?? []))
   }
@@ -81,13 +93,15 @@ export class Effect {
     return last
   }
 
-  reachOf (reader: TenantNode, inherit: boolean): Promise<Reach> {
-    const key = `${reader.id} ${inherit}`
+  /** @param keepsSealed without it, `sealed` of the result can be incomplete */
+  reachOf (reader: TenantNode, inherit: boolean, keepsSealed = false): Promise<Reach> {
+    const needsSealed = keepsSealed && this.sealed.size + this.write.reshared.size > 0
+    const key = `${reader.id} ${inherit} ${needsSealed}`
     const changedAt = this.changedAt(reader.path)
     const known = this.#reaches.get(key)
     if (known?.changedAt === changedAt) return known.reach
 
-    const reach = this.#readReach(reader, inherit)
+    const reach = this.#readReach(reader, inherit, needsSealed)
     // The next call repeats a failed read.
     reach.catch(() => this.#reaches.delete(key))
     this.#reaches.set(key, { changedAt, reach })
@@ -104,11 +118,26 @@ export class Effect {
     return this.#canHideWrite
   }
 
+  /** Returns the protections with stages that the write reaches. */
+  async protections (): Promise<Protection[]> {
+    const { settings, catalog } = this.#database
+    if (this.#protections?.settings === settings) return this.#protections.list
+    const names = (settings.protections ?? []).map((each) => asOfNow(catalog, each).tenant)
+    if (!areRelated(names, this.tenants)) return []
+    const { version } = this
+    const then = this.#content.changes.map((change) => operationOf(change, undefined))
+    const { protections: list } = await this.#database.reachOf({ then })
+    // A write that a quota refuses for the moment reaches nothing.
+    if (list.length > 0 && version === this.version) this.#protections = { settings, list }
+    return list
+  }
+
   /** Notes a committed change. Returns true if it can alter the effect. */
   learn (change: StoredChange): boolean {
     if (!this.#dependsOn(change)) return false
     this.#changedAt.set(change.scope.tenants.at(-1)!, change.revision)
     this.#canHideWrite = undefined
+    this.#protections = undefined
     this.version++
     return true
   }
@@ -122,15 +151,16 @@ export class Effect {
     return reshared.size > 0 && reshared.has(headOf(text).collection!)
   }
 
-  async #readReach (reader: TenantNode, inherit: boolean): Promise<Reach> {
+  async #readReach (reader: TenantNode, inherit: boolean, needsSealed: boolean): Promise<Reach> {
     const bytesMax = trialLimits.bytes
     // A write can reach thousands of tenants. If the differences cannot exceed the limit, the first
     // one of each collection is enough.
-    const isSample = this.#estimateBytes(reader) < bytesMax
+    const isSample = !needsSealed && this.#estimateBytes(reader) < bytesMax
     const differences = await readDifferences(
       this.#database, [this.write], reader, inherit, bytesMax, isSample)
     if (differences === null) return null
-    return new Set(differences.map(({ collection }) => collection))
+    const collections = new Set(differences.map(({ collection }) => collection))
+    return { collections, sealed: sealedCollectionsOf(differences) }
   }
 
   /** Estimates the largest size that the differences of a reader can have. */
@@ -150,6 +180,14 @@ export class Effect {
     }
     return estimate
   }
+}
+
+/** A deletion can uncover an inherited value. */
+function sealedCollectionsOf (
+  changes: Array<{ collection?: string | undefined, data?: string, inherited?: string }>
+): Set<string> {
+  const sealed = changes.filter(({ data, inherited }) => isSealed(data ?? inherited ?? ''))
+  return new Set(sealed.map(({ collection }) => collection!))
 }
 
 /** Keeps the effects of the running rollouts up to date. */

@@ -9,7 +9,10 @@ import {
   partsOf, programsListedMax, type InstanceState, type UntriedCause,
 } from '../../../../model/trial.ts'
 import type { Member } from '../consumers/members.ts'
-import { controllerGapOf, countSpares, type ReachedProgram } from './programs.ts'
+import { lacksController } from './absence.ts'
+import { canHaveOutlier } from './outliers.ts'
+import { Outlook } from './outlook.ts'
+import { countSpares, type ReachedProgram } from './programs.ts'
 import { cheapProgramsOf, programsOfStage } from './stage-scope.ts'
 import type { TrialView } from './trial-view.ts'
 import {
@@ -62,6 +65,7 @@ export interface ShownForecast extends Forecast {
   programCount: number
   untriedCount: number
   gaps: string[]
+  results: Outlook['results']
 }
 
 /** One program while the forecast plays the rollout. */
@@ -79,18 +83,19 @@ const reportSeconds = 5
 
 /** Returns the forecast for a rollout that has not started. Undefined before cluster version 4. */
 export async function forecastFor (
-  request: FastifyRequest, content: ProposalContent, { stages }: Rollout
+  request: FastifyRequest, content: ProposalContent, rollout: Rollout
 ): Promise<ShownForecast | undefined> {
   const { access, database, trials } = request.server
   if (database.clusterVersion < 4) return undefined
   const view = await trials.preview(request.owner, content)
-  const forecast = forecastOf(view, stages, cheapProgramsOf(database, view))
+  const forecast = forecastOf(view, rollout.stages, cheapProgramsOf(database, view))
   // A tenant may have been renamed during the wait for the other nodes.
   const isVisible = ({ tenant }: ProgramNames): boolean => access.of(request).can('read', tenant)
   const programs = forecast.programs.filter(isVisible)
   const untried = forecast.untried.filter(isVisible)
+  const times = { now: view.now, startedAt: view.now }
   const away = view.programs
-    .filter((program) => program.lacksController && isVisible(program.sample))
+    .filter((program) => lacksController(program, times) && isVisible(program.sample))
   return {
     programs: programs.slice(0, programsListedMax),
     programCount: programs.length,
@@ -98,7 +103,12 @@ export async function forecastFor (
     untriedCount: untried.length,
     seconds: forecast.seconds,
     gaps: [...view.gaps, ...away.slice(0, 1).map(controllerGapOf)],
+    results: new Outlook(database, view, rollout).results,
   }
+}
+
+function controllerGapOf ({ sample: { name, tenant } }: ReachedProgram): string {
+  return `The controller of ${name} in ${tenant} does not report.`
 }
 
 /** Plays the waves with the present processes. */
@@ -162,11 +172,11 @@ export function instancesOf ({ programs, part = '' }: TrialView): Instance[] {
     instances.push({ tenant, name, instance, state, readiness, job, workload, spare })
   }
 
-  for (const { places, free, represented, untried } of programs) {
+  for (const { places, free, returned, represented, untried } of programs) {
     for (const { unit } of places) {
       if (unit !== undefined) add(unit.head, stateOfPicked(unit.head, part))
     }
-    for (const { head } of free) add(head, 'waiting')
+    for (const { head } of [...free, ...returned]) add(head, 'waiting')
     for (const member of represented) add(member, 'waiting')
     for (const { member } of untried) add(member, 'untried')
   }
@@ -187,7 +197,8 @@ function rowOf (program: ReachedProgram, stages: readonly Stage[], isCheap: bool
   if (ringStage !== undefined) size += program.untried.length
   // The overrides reach a workload itself, so its spare protects nothing.
   const spares = ringStage === undefined ? countSpares(program.free) : 0
-  return { program, ringStage, size, spares, picked: 0, isCheap, pickedByStage: [] }
+  const sizes = { size, spares, picked: 0, isCheap, canHaveOutlier: canHaveOutlier(program) }
+  return { program, ringStage, ...sizes, pickedByStage: [] }
 }
 
 function isDoneByRing ({ ringStage, picked, size }: Row): boolean {

@@ -8,8 +8,10 @@ import { isCrash } from '../../../../model/verdict/estimates.ts'
 import { examineProgram, groupByProgram, type Program } from '../../../../model/verdict/programs.ts'
 import { failureMs } from '../../../../model/verdict/states.ts'
 import type { Baseline, Process } from '../../../../model/verdict/types.ts'
-import { stuckMs } from '../consumers/facts.ts'
 import type { Member } from '../consumers/members.ts'
+
+/** A process counts as restarting for at most this time. It exceeds the default ready timeout. */
+export const restartMsMax = 180_000
 
 /** A process with its forks. They get a trial together. */
 export interface Unit {
@@ -34,6 +36,8 @@ export interface ReachedProgram {
   id: string
   /** Any of the processes, for the names. */
   sample: Member
+  /** Includes those that have ended. */
+  members: Member[]
   /** By pick. Includes the units that have ended. */
   units: Map<string, Unit>
   /** Empty until a wave has picked a process of this program. */
@@ -46,12 +50,12 @@ export interface ReachedProgram {
   untried: Array<{ member: Member, cause: UntriedCause }>
   /** The running workloads for which a spare tries the values. They are not in `untried`. */
   represented: Member[]
-  /** The workload or the spare is missing, and no other one runs instead. */
-  lacksController: boolean
-  /** No process runs, but a well one is probably about to reconnect. */
-  isReconnecting: boolean
-  /** No process can get the trial now, but some have only just become unready. */
-  mayRecover: boolean
+  /** The units that have lost their place to show whether they recover. See `Trial`. */
+  returned: Unit[]
+  /** It was failing before the trial, and its canary has not recovered. See `offerRepair`. */
+  isRepairing: boolean
+  /** Each of its instances was failing, as far as the ends of its processes show. */
+  wasCrashing: boolean
   /** A quarter of the processes without the trial have crashed or been unready since its start. */
   isDisturbed: boolean
   /** No process runs, and the trial cannot be the cause of the goodbyes. */
@@ -81,7 +85,12 @@ export function reachedProgramsOf (
   for (const [id, groups] of groupBy(programs, (program) => program.id)) {
     if (Object.hasOwn(trial.places, id)) assignPlaces(groups, trial.places[id]!)
   }
-  for (const program of programs) removePicked(program)
+  const returned = Object.keys(trial.returned ?? {})
+  for (const program of programs) {
+    program.returned = returned.flatMap((pick) => program.units.get(pick) ?? [])
+    program.isRepairing = program.id === trial.repairing && program.places.length > 0
+    removePicked(program)
+  }
   return programs
 }
 
@@ -89,13 +98,18 @@ export function isRunning (unit: Unit | undefined): boolean {
   return unit !== undefined && unit.head.end === undefined
 }
 
-export function countSpares (units: Array<Unit | undefined>): number {
-  return units.filter((unit) => unit?.head.isSpare).length
+/** Returns true if a process has confirmed the trial of a rollout, and its probe passes. */
+export function isReadyWith ({ trial, probe }: Member, part: string): boolean {
+  return partsOf(trial).includes(part) && (probe?.state ?? 'ready') === 'ready'
 }
 
-/** Returns a sentence that says why the state of a program with `lacksController` is unknown. */
-export function controllerGapOf ({ sample: { name, tenant } }: ReachedProgram): string {
-  return `The controller of ${name} in ${tenant} does not report.`
+/** Returns true if a process has reported its crash, whether it blames the values or not. */
+export function hasReportedCrash ({ end }: Member): boolean {
+  return end?.how === 'failed' || end?.reason !== undefined
+}
+
+export function countSpares (units: Array<Unit | undefined>): number {
+  return units.filter((unit) => unit?.head.isSpare).length
 }
 
 /** Gives each stored place of one program to the group that has its process. */
@@ -109,9 +123,10 @@ function assignPlaces (groups: ReachedProgram[], storedPlaces: string[]): void {
   }
 }
 
-/** A process with a place is not in any other list of its program. */
+/** A process with a place, or a returned one, is not in any other list of its program. */
 function removePicked (program: ReachedProgram): void {
   const picked = new Set<string | undefined>(program.places.map(({ picks }) => picks.at(-1)))
+  for (const { pick } of program.returned) picked.add(pick)
   program.free = program.free.filter(({ pick }) => !picked.has(pick))
   program.opening = program.opening.filter(({ pick }) => !picked.has(pick))
   program.untried = program.untried.filter(({ member }) => !picked.has(member.pick))
@@ -125,7 +140,6 @@ function programOf (
   const running = control.filter(({ end }) => end === undefined)
   const examined = examineAt(control, now, now)
 
-  const workloads = members.filter(({ isWorkload }) => isWorkload)
   const spares = members.filter(({ isSpare }) => isSpare)
   const hasSpare = spares.some(({ end }) => end === undefined || end.how === 'missing')
   const isRepresented = ({ isWorkload }: Member): boolean => hasSpare && isWorkload === true
@@ -137,29 +151,24 @@ function programOf (
 
   const baseline = baselineOf(members, examined, startedAt, now)
   const others = control.filter(({ sentTrial }) => sentTrial === undefined)
-  const isNewlyUnready = ({ probe }: Member): boolean => (
-    probe?.state === 'unready' && probe.unreadyAt > now - stuckMs)
+  const statuses = examined?.statuses ?? []
   return {
     id: members[0]!.program,
     sample: members[0]!,
+    members,
     units,
     places: [],
     free: fit.filter(({ head }) => !head.isOpening).sort(byPreference),
     opening: fit.filter(({ head }) => head.isOpening),
     untried,
     represented: running.filter(isRepresented),
-    lacksController: areMissing(workloads) || areMissing(spares),
-    isReconnecting: running.length === 0 && expectsReturn(examined, now),
-    mayRecover: fit.length === 0 && running.some(isNewlyUnready),
+    returned: [],
+    isRepairing: false,
+    wasCrashing: statuses.length > 0 && statuses.every(({ wasUnwell }) => wasUnwell),
     isDisturbed: hasFailures(others, startedAt, baseline),
     isScaledToZero: running.length === 0 && haveLeftTogether(members, startedAt),
     baseline,
   }
-}
-
-function areMissing (members: Member[]): boolean {
-  const isAnyRunning = members.some(({ end }) => end === undefined)
-  return !isAnyRunning && members.some(({ end }) => end!.how === 'missing')
 }
 
 /** The control group shows the usual life of a program. An end with a trial says nothing of it. */
@@ -217,16 +226,6 @@ function wasInControlGroupAt (member: Member, time: number): boolean {
   const { startedAt, end, sentTrial, isOpening } = member
   const hadEndedWithTrial = end !== undefined && end.at <= time && sentTrial !== undefined
   return !isOpening && startedAt <= time && !hadEndedWithTrial
-}
-
-/** Returns true if a well process is reconnecting, and could then get the trial. */
-function expectsReturn (examined: Program | null, now: number): boolean {
-  if (examined === null) return false
-  return examined.statuses.some(({ process, wasUnwell }) => {
-    const { end, pick } = process as Member
-    if (wasUnwell || pick === undefined || end === undefined) return false
-    return end.how === 'missing' || now < end.awaitedUntil
-  })
 }
 
 /** Returns true if there is a crash or an unready process for every four that have stayed well. */

@@ -1,10 +1,15 @@
+import {
+  isRolling, type ProposalEvent, type ProposalRecord,
+} from '../../../../model/proposal-record.ts'
 import type { Trial } from '../../../../model/trial.ts'
 import type { Database } from '../../../../storage/database/database.ts'
+import { collectionNames } from '../../../../storage/rows/catalog.ts'
 import { scopeOf, type Scope } from '../consumers/inquiries.ts'
 import type { Member, Members } from '../consumers/members.ts'
 import { groupBy } from '../../../../lib/group-by.ts'
-import type { Effect, Reach } from './effects.ts'
-import { TrialView, type TrialFacts } from './trial-view.ts'
+import type { Effect } from './effects.ts'
+import { offerRepair } from './repair-trial.ts'
+import { TrialView, type TrialFacts, type WriteFacts } from './trial-view.ts'
 
 export interface ViewContext {
   database: Database
@@ -18,7 +23,8 @@ export async function viewOf (
   context: ViewContext, owner: string, effect: Effect,
   rollout: { id: number, trial?: Trial | undefined } = { id: 0 }
 ): Promise<TrialView> {
-  const { catalog } = context.database
+  const { database } = context
+  const { catalog } = database
   const tenants = effect.tenants.flatMap((name) => catalog.tenantByName(name)?.id ?? [])
   const found = await context.members(owner, {
     tenant: scopeOf(catalog, tenants).tenant,
@@ -27,22 +33,61 @@ export async function viewOf (
   // This time must match `found.now`, so it is taken before the reads.
   const time = context.time()
 
+  const record = database.proposals.byId.get(rollout.id)
+  const overrides = overridesOf(database, record)
   const members: Member[] = []
+  const staged: Member[] = []
   const oversized = new Set<Member>()
+  const unopened = new Set<Member>()
   for (const group of groupBy(found.members, readerKeyOf).values()) {
     const { tenantId, inherit } = group[0]!
     const reader = catalog.tenantById(tenantId)
     if (reader === null) continue
-    const reach = await effect.reachOf(reader, inherit)
+    const reach = await effect.reachOf(reader, inherit, group.some((each) => each.keepsSealed))
+    const sources = inherit ? reader.path : [tenantId]
+    const overridden = new Set(sources.flatMap((id) => [...overrides.get(id) ?? []]))
+    const getsSealed = (name: string): boolean => (
+      reach?.sealed.has(name) === true || (overridden.has(name) && effect.sealed.has(name)))
     for (const member of group) {
       if (reach === null) oversized.add(member)
-      if (isReached(member, reach)) members.push(member)
+      if (member.keepsSealed?.some(getsSealed)) unopened.add(member)
+      // Differences that were too large to read can be in any collection.
+      if (reach === null || readsAny(member, reach.collections)) members.push(member)
+      else if (readsAny(member, overridden)) staged.push(member)
     }
   }
 
   const pathOf = (id: number): number[] => catalog.tenantById(id)?.path ?? []
-  const facts: TrialFacts = { ...found, pathOf, time, members, oversized }
-  return new TrialView(rollout.id, rollout.trial, facts)
+  const write: WriteFacts = {
+    tenants: effect.tenants,
+    protections: await effect.protections(),
+    startedAt: found.now - (time - (record?.events.findLast(isStart)?.timestamp ?? time)),
+    staged,
+    unopened,
+  }
+  const facts: TrialFacts = { ...found, pathOf, time, members, oversized, write }
+  const view = new TrialView(rollout.id, rollout.trial, facts)
+  const isFirstAttempt = record === undefined || (isRolling(record) && !record.rollout!.retry)
+  if (database.clusterVersion >= 6 && isFirstAttempt) offerRepair(database, view)
+  return view
+}
+
+/** Returns the names of the collections with overrides of a rollout, by the id of their ring. */
+function overridesOf (
+  { catalog, leases }: Database, record: ProposalRecord | undefined
+): Map<number, Set<string>> {
+  const namesOf = collectionNames(catalog)
+  const overrides = new Map<number, Set<string>>()
+  for (const ids of leases.keysOf(record?.rollout?.lease ?? '')) {
+    const names = namesOf(ids)
+    if (names === null) continue
+    overrides.set(ids.tenant, (overrides.get(ids.tenant) ?? new Set<string>()).add(names.collection))
+  }
+  return overrides
+}
+
+function isStart ({ type }: ProposalEvent): boolean {
+  return type === 'started' || type === 'approved'
 }
 
 /** Members with the same key get the same differences, so one read serves them all. */
@@ -50,10 +95,8 @@ function readerKeyOf ({ tenantId, inherit }: Member): number {
   return inherit ? tenantId : -tenantId
 }
 
-function isReached ({ collections }: Member, reach: Reach): boolean {
-  // The differences were too large to read, so they can be in any collection.
-  if (reach === null) return true
+function readsAny ({ collections }: Member, changed: ReadonlySet<string>): boolean {
   // A member without a list of collections reads the whole tenant.
-  if (collections === undefined) return reach.size > 0
-  return collections.some((name) => reach.has(name))
+  if (collections === undefined) return changed.size > 0
+  return collections.some((name) => changed.has(name))
 }

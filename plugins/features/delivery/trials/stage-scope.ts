@@ -5,16 +5,15 @@ import { Guards } from '../../../../storage/rows/guards.ts'
 import type { ReachedProgram } from './programs.ts'
 import type { TrialView } from './trial-view.ts'
 
-/** Returns the programs for whose tenants no protection demands stages. */
-export function cheapProgramsOf (
-  { catalog, settings }: Database, { programs }: TrialView
-): Set<ReachedProgram> {
-  const guards = Guards.of(settings)
-  return new Set(programs.filter(({ sample }) => {
-    const tenant = catalog.tenantById(sample.tenantId)
-    const protection = tenant && guards?.protections.nearest(catalog, tenant)
-    return (protection?.stages.length ?? 0) === 0
-  }))
+/** Returns true if a protection demands stages for the tenant of a program. */
+export function isProtected ({ catalog, settings }: Database, { sample }: ReachedProgram): boolean {
+  const tenant = catalog.tenantById(sample.tenantId)
+  const protection = tenant && Guards.of(settings)?.protections.nearest(catalog, tenant)
+  return (protection?.stages.length ?? 0) > 0
+}
+
+export function cheapProgramsOf (database: Database, { programs }: TrialView): Set<ReachedProgram> {
+  return new Set(programs.filter((program) => !isProtected(database, program)))
 }
 
 /** Cheap programs also take part in the stage of a protected group, so that they can go first. */

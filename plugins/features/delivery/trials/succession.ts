@@ -5,10 +5,15 @@ import { historiesOf } from '../../../../model/verdict/histories.ts'
 import { failureMs } from '../../../../model/verdict/states.ts'
 import type { Process } from '../../../../model/verdict/types.ts'
 import type { Member } from '../consumers/members.ts'
-import { isRunning, type ReachedProgram, type TrialPlace, type Unit } from './programs.ts'
+import {
+  isReadyWith, isRunning, restartMsMax, type ReachedProgram, type TrialPlace, type Unit,
+} from './programs.ts'
 
 /** A proxy can pass on the end of a connection this much later than the start of the next one. */
 const noticeMs = 2000
+
+/** The time for a canary that was ready to notice its isolation, leave its trial, and report. */
+const isolationMs = 75_000
 
 /** The moves of one program in one stage. A goodbye is weaker evidence of harm than a loss. */
 const movesMax = { afterLoss: 1, afterGoodbye: 2 }
@@ -22,14 +27,52 @@ export function isAbandoned ({ unit }: Pick<TrialPlace, 'unit'>, now: number): b
   return now >= Math.max(end.awaitedUntil, end.quietSince + failureMs)
 }
 
+/** Returns true if the trial can have caused the end of a process. */
+export function mayBeVictim (member: Member, part: string): boolean {
+  const { end } = member
+  if (end === undefined || end.how === 'missing' || member.isSpare) return false
+  return end.how !== 'left' || !hasWorked(member, part)
+}
+
+/** Returns true if any process of a place has run well with the trial. */
+export function hasWorkedIn (
+  { units }: ReachedProgram, { picks }: TrialPlace, part: string
+): boolean {
+  return picks.some((pick) => units.has(pick) && hasWorked(units.get(pick)!.head, part))
+}
+
+/** The handler of a fatal error says goodbye too, so an early end needs a request. */
+function hasWorked (member: Member, part: string): boolean {
+  const { end, trialAt = -Infinity } = member
+  if (!isReadyWith(member, part)) return false
+  return end === undefined || end.by === 'request' || end.at - trialAt >= failureMs
+}
+
+/**
+ * Prolongs the wait for each canary that may be a victim, and has a probe. If the values have cut
+ * it off, it leaves the trial by itself, and rejects it. No other process should get it before.
+ */
+export function awaitVictims (program: ReachedProgram, part: string, now: number): void {
+  if (showsHarm(program, now)) return
+  for (const { unit } of program.places) {
+    const head = unit?.head
+    if (head?.probe === undefined || !mayBeVictim(head, part)) continue
+    const end = head.end!
+    const waitMs = isReadyWith(head, part) ? isolationMs : restartMsMax
+    head.end = { ...end, awaitedUntil: Math.max(end.awaitedUntil, end.quietSince + waitMs) }
+  }
+}
+
 /**
  * Gives each vacant place to a process that was started to replace its last one. Returns true after
  * a change.
  *
  * @param startedAt the start of the trial
  */
-export function fillWithSuccessors (program: ReachedProgram, startedAt: number): boolean {
-  const vacant = program.places.filter(isVacant)
+export function fillWithSuccessors (
+  program: ReachedProgram, startedAt: number, now: number
+): boolean {
+  const vacant = program.places.filter((place) => isVacant(place, now))
   if (vacant.length === 0) return false
   const newcomers = newcomersOf(program, startedAt)
   if (newcomers.size === 0) return false
@@ -89,9 +132,12 @@ export function hasLeft ({ unit }: TrialPlace): boolean {
 }
 
 /** Returns true if the process of a place is known to have ended. */
-function isVacant ({ unit }: TrialPlace): boolean {
-  const end = unit?.head.end
-  return end !== undefined && end.how !== 'missing'
+function isVacant (place: TrialPlace, now: number): boolean {
+  const { end, lacksStream } = place.unit?.head ?? {}
+  if (end === undefined || end.how === 'missing') return false
+  // With an open stream, a silent process may hang or be cut off, and still have the values.
+  const mayStillRun = end.how === 'lost' && end.reason === undefined && lacksStream === false
+  return !mayStillRun || isAbandoned(place, now)
 }
 
 function isLost (place: TrialPlace, now: number): boolean {

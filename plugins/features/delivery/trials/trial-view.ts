@@ -1,21 +1,38 @@
+import { isDeepStrictEqual } from 'node:util'
 import { groupBy } from '../../../../lib/group-by.ts'
+import type { Protection } from '../../../../model/protection.ts'
 import { isStageOf, type Retry, type Stage } from '../../../../model/rollout-record.ts'
-import type { Setback } from '../../../../model/rollout/facts.ts'
 import { partsOf, trialPartOf, type Trial } from '../../../../model/trial.ts'
 import { judge } from '../../../../model/verdict/judge.ts'
-import type { Findings, Baseline, Process, Verdict } from '../../../../model/verdict/types.ts'
+import type { Baseline, Process, Verdict } from '../../../../model/verdict/types.ts'
 import type { Timing } from '../../../../model/verdict/watch.ts'
 import type { Member, Members } from '../consumers/members.ts'
+import { staysUnwell, unreadyOutliersOf } from './outliers.ts'
 import {
   reachedProgramsOf, isRunning, type ReachedProgram, type Reached, type TrialPlace, type Unit,
 } from './programs.ts'
-import { fillWithSuccessors, hasLeft, isAbandoned, moveTrial, showsHarm } from './succession.ts'
+import { continueRepair } from './repair-trial.ts'
+import { awaitVictims, fillWithSuccessors, moveTrial } from './succession.ts'
+
+export interface WriteFacts {
+  /** The names of the changed tenants. */
+  tenants: string[]
+  /** Those with stages that the write reaches. */
+  protections: Protection[]
+  /** The start of the rollout on the clock of the members. Before it, the present. */
+  startedAt: number
+  /** The processes that have the change through the overrides of a ring. */
+  staged: Member[]
+  /** The processes that get a sealed value which they cannot open. */
+  unopened: ReadonlySet<Member>
+}
 
 export interface TrialFacts extends Members, Reached {
   /** The time of the cluster at `now`. */
   time: number
   /** Returns the ids from the top level down to a tenant. Only stages with a group need it. */
   pathOf?: (tenant: number) => readonly number[]
+  write: WriteFacts
 }
 
 /** By program and owner. */
@@ -30,6 +47,11 @@ const overlapMs = 10_000
  */
 export class TrialView {
   readonly programs: ReachedProgram[]
+  /** Those of `write.staged`. They need no trial. */
+  readonly stagedPrograms: ReachedProgram[]
+  readonly write: WriteFacts
+  /** The leader sets it if canaries can recently have lost the cluster for another cause. */
+  hadOutage = false
   /** Sentences that say why processes can be absent from `programs`. */
   readonly gaps: string[]
   /** The id of this rollout in the trials of its processes. Undefined before the first wave. */
@@ -49,6 +71,18 @@ export class TrialView {
     this.gaps = facts.gaps
     this.part = trial && trialPartOf(rollout, trial)
     this.programs = reachedProgramsOf(facts, trial, this.#startedAt)
+    this.write = facts.write
+    const staged = { ...facts, members: facts.write.staged }
+    this.stagedPrograms = reachedProgramsOf(staged, undefined, facts.now)
+    for (const program of this.judged) {
+      // After a move, the next loss is evidence enough.
+      if (!trial!.moved.includes(program.id)) awaitVictims(program, this.part!, facts.now)
+    }
+  }
+
+  /** The programs whose canaries count for the verdict. */
+  get judged (): ReachedProgram[] {
+    return this.programs.filter((program) => hasPlaces(program) && !program.isRepairing)
   }
 
   /**
@@ -58,11 +92,36 @@ export class TrialView {
   fillPlaces (): Trial | null {
     if (this.#trial === undefined) return null
     let isChanged = false
-    for (const program of this.programs) {
-      if (fillWithSuccessors(program, this.#startedAt)) isChanged = true
+    for (const program of this.programs.filter(hasPlaces)) {
+      const isFilled = program.isRepairing
+        ? continueRepair(program, this.part!)
+        : fillWithSuccessors(program, this.#startedAt, this.now)
+      if (isFilled) isChanged = true
     }
     if (!isChanged) return null
     this.#trial = this.trialWith(this.programs)
+    return this.#trial
+  }
+
+  /**
+   * Like `fillPlaces`, and after it. Gives the earlier values to the outliers, and forgets those
+   * that do not recover with them.
+   */
+  returnOutliers (): Trial | null {
+    const { time, now } = this.#facts
+    const earlier = this.#trial?.returned ?? {}
+    const returned: Record<string, number> = {}
+    for (const program of this.programs) {
+      const outliers = unreadyOutliersOf(program, this.part!, now)
+        .filter(({ unit }) => partsOf(unit!.head.sentTrial).length === 1)
+      const kept = program.returned
+        .filter(({ pick, head }) => !staysUnwell(head, time - earlier[pick]!))
+      program.places = program.places.filter((place) => !outliers.includes(place))
+      program.returned = [...kept, ...outliers.map(({ unit }) => unit!)]
+      for (const { pick } of program.returned) returned[pick] = earlier[pick] ?? Math.floor(time)
+    }
+    if (isDeepStrictEqual(returned, earlier)) return null
+    this.#trial = { ...this.trialWith(this.programs), returned }
     return this.#trial
   }
 
@@ -71,7 +130,7 @@ export class TrialView {
     // A process that seems gone may be on a node about which nothing is known.
     if (this.#trial === undefined || this.gaps.length > 0) return null
     const moved = [...this.#trial.moved]
-    for (const program of this.programs) {
+    for (const program of this.judged) {
       const moves = moved.filter((id) => id === program.id).length
       if (moveTrial(program, moves, this.#facts.now)) moved.push(program.id)
     }
@@ -102,7 +161,7 @@ export class TrialView {
   }
 
   /** Judges the processes that have, or have had, the trial. */
-  judge (rules: Timing, tried = this.programs.filter(hasPlaces)): Verdict {
+  judge (rules: Timing, tried = this.judged): Verdict {
     const processes: Process[] = []
     const habits: Baseline[] = []
     for (const [at, program] of tried.entries()) {
@@ -114,50 +173,6 @@ export class TrialView {
     const { now, gaps, isReturning = false } = this.#facts
     const facts = { now, writtenAt: this.#startedAt, isRepeat: false, processes, gaps, isReturning }
     return judge(facts, { ...rules, habits })
-  }
-
-  /**
-   * Returns null unless a failure can have another cause than the values, or a program has lost
-   * its canaries.
-   */
-  setbackOf (verdict: Verdict): Setback | null {
-    const { now } = this.#facts
-    const isBad = verdict.result === 'bad'
-    const tried = this.programs.filter(hasPlaces)
-    const isSuspect = (program: ReachedProgram): boolean => (
-      this.judge({ bakeMs: 0, watchedMs: 0 }, [program]).result === 'bad')
-    const suspects = isBad ? tried.filter(isSuspect) : []
-
-    if (isBad && suspects.every((program) => this.#sharesBlame(program))) {
-      const explanation = 'another rollout can be the cause'
-      return { verdict, explanation, isAlone: true, awaits: awaitsOf(suspects, now) }
-    }
-
-    // A process has reported the problem itself, so the ends of others are no excuse.
-    if (verdict.cause === 'rejected' || verdict.cause === 'failed') return null
-
-    if (isBad && suspects.every(({ isDisturbed }) => isDisturbed)) {
-      const explanation = 'instances without the values have failed too'
-      return { verdict, explanation, awaits: awaitsOf(suspects, now) }
-    }
-
-    // A crash loop is no accident, and neither is an instance that stays unready.
-    if (verdict.cause === 'restarts' || verdict.cause === 'unready') return null
-
-    const emptied = this.#emptiedPrograms()
-    const canRetry = (program: ReachedProgram): boolean => (
-      emptied.includes(program) && this.#canBeAccident(program))
-    if (emptied.length === 0 || !suspects.every(canRetry)) return null
-
-    // A stage continues without the programs that have ended normally, while it has another one.
-    const awaited = emptied
-      .filter((program) => suspects.includes(program) || !hasEndedNormally(program))
-    if (awaited.length === 0 && emptied.length < tried.length) return null
-    return {
-      verdict: { ...verdict, suspects: endedCanaryOf(awaited[0] ?? emptied[0]!) },
-      explanation: 'no other instance can take its place',
-      awaits: awaitsOf(awaited, now),
-    }
   }
 
   /** Returns a program that has fewer well processes than a retry needs, or undefined. */
@@ -197,14 +212,15 @@ export class TrialView {
 
   /** Returns the next step of the trial. All other programs keep their stored places. */
   trialWith (programs: ReachedProgram[]): Trial {
-    const trial = this.#trial ?? emptyTrial()
+    const { repairing: earlier, ...trial } = this.#trial ?? emptyTrial()
     const places = { ...trial.places }
     for (const [id, groups] of groupBy(programs, (program) => program.id)) {
       const ownPlaces = groups.flatMap((program) => program.places)
       if (ownPlaces.length === 0) delete places[id]
       else places[id] = ownPlaces.map(({ picks }) => picks.join(' '))
     }
-    return { ...trial, steps: trial.steps + 1, places }
+    const repairing = programs.find((program) => program.isRepairing && hasPlaces(program))?.id
+    return { ...trial, steps: trial.steps + 1, places, ...repairing && { repairing } }
   }
 
   /** Returns the processes of a place as the verdict must see them. */
@@ -266,29 +282,6 @@ export class TrialView {
     const hasConfirmed = partsOf(trial).includes(this.part!)
     return hasConfirmed ? 'applied' : 'late'
   }
-
-  /** Returns true if each failure of a program came with the trial of another rollout. */
-  #sharesBlame ({ places, units }: ReachedProgram): boolean {
-    const picks = places.flatMap((place) => place.picks)
-    const members = picks.flatMap((pick) => units.get(pick)?.members ?? [])
-    const refusing = members.filter(({ refused }) => refused.includes(this.part!))
-    if (refusing.length > 0) return refusing.every(({ refused }) => refused.length > 1)
-    const failed = members.filter(({ end, probe }) => end ?? probe?.state === 'unready')
-    return failed.some(({ sentTrial }) => partsOf(sentTrial).some((part) => part !== this.part))
-  }
-
-  /** Returns the programs that have lost all their canaries. */
-  #emptiedPrograms (): ReachedProgram[] {
-    // A process that seems gone may be on a node about which nothing is known.
-    if (this.gaps.length > 0) return []
-    const isEmpty = (place: TrialPlace): boolean => isAbandoned(place, this.#facts.now)
-    return this.programs.filter((program) => hasPlaces(program) && program.places.every(isEmpty))
-  }
-
-  /** Returns true if a program can have lost its canaries by accident, and had no move yet. */
-  #canBeAccident (program: ReachedProgram): boolean {
-    return !showsHarm(program, this.#facts.now) && !this.#trial!.moved.includes(program.id)
-  }
 }
 
 /** The state machine fills in `revision` and `startedAt`. */
@@ -298,38 +291,4 @@ function emptyTrial (): Trial {
 
 function hasPlaces ({ places }: ReachedProgram): boolean {
   return places.length > 0
-}
-
-/** Returns true if the canaries have said goodbye for a cause other than the values. */
-function hasEndedNormally ({ places, free, baseline, isScaledToZero }: ReachedProgram): boolean {
-  if (places.some(({ unit }) => unit?.head.end!.how !== 'left')) return false
-  if (isScaledToZero || baseline.saysGoodbye === true) return true
-  return places.every(({ unit }) => {
-    const { end, trial, isSpare } = unit!.head
-    if (isSpare === true && end!.by === 'request') return true
-    // If others stay, only a request explains why a canary has left.
-    return trial !== undefined && (end!.by === 'request' || free.length === 0)
-  })
-}
-
-/** Names the first canary of a program that has lost all of them. */
-function endedCanaryOf ({ places, sample }: ReachedProgram): Findings {
-  const head = places[0]!.unit?.head
-  const { tenant, name } = head ?? sample
-  const instance = head?.instance ?? ''
-  return { count: 1, instances: [{ tenant, name, instance, problem: 'has ended with the values' }] }
-}
-
-/** Returns, by program, the number of well processes that a retry waits for. */
-function awaitsOf (programs: ReachedProgram[], now: number): Record<string, number> {
-  return Object.fromEntries(programs.map((program) => [program.id, awaitedCountOf(program, now)]))
-}
-
-function awaitedCountOf ({ places, units }: ReachedProgram, now: number): number {
-  const picks = new Set(places.flatMap((place) => place.picks))
-  const unpicked = [...units.values()].filter(({ pick }) => !picks.has(pick))
-  // The others may be reconnecting or restarting at this moment.
-  const others = unpicked.filter((unit) => !isAbandoned({ unit }, now))
-  // A retry must not take the last healthy process of a program that has had more.
-  return places.every(hasLeft) ? 1 : Math.min(2, places.length + others.length)
 }

@@ -2,6 +2,7 @@ import { numberText } from '../../../../lib/amounts.ts'
 import { nextWave, type Goal, type Size } from '../../../../model/rollout/waves.ts'
 import type { PlannedWave } from '../../../../model/rollout/facts.ts'
 import { trialLimits, type Trial } from '../../../../model/trial.ts'
+import { canHaveOutlier } from './outliers.ts'
 import { countSpares, type ReachedProgram } from './programs.ts'
 import { isAbandoned } from './succession.ts'
 import type { TrialView } from './trial-view.ts'
@@ -35,7 +36,8 @@ export function widenTrial (view: TrialView, goal: Goal, scope: WideningScope): 
     if (scope.included?.has(program) === false) return { size: 0, picked: 0, isCheap }
     const { free } = programs[at]!
     const spares = countSpares([...places.map(({ unit }) => unit), ...free])
-    return { size: places.length + free.length, picked: places.length, spares, isCheap }
+    const size = places.length + free.length
+    return { size, picked: places.length, spares, isCheap, canHaveOutlier: canHaveOutlier(program) }
   })
   const wave = nextWave(sizesNow(), goal, scope.hasPassed)
   if (wave === null) return { type: 'reached' }
@@ -53,7 +55,8 @@ export function widenTrial (view: TrialView, goal: Goal, scope: WideningScope): 
   }
   const reachesAll = goal === 'rest' && nextWave(sizesNow(), goal) === null
   const trial = { ...view.trialWith(programs), waves: waves + 1 }
-  return { type: 'wave', wave: { isLong: wave.isLong, reachesAll }, trial }
+  const { counts, ...pace } = wave
+  return { type: 'wave', wave: { ...pace, reachesAll }, trial }
 }
 
 function startOf ({ free }: ReachedProgram): number {

@@ -2,21 +2,32 @@ import { groupBy } from '../../../../../lib/group-by.ts'
 import { isWithin, parentOf } from '../../../../../model/names.ts'
 import type { ProposalRecord } from '../../../../../model/proposal-record.ts'
 import {
-  currentStageOf, isTrialStage, withCurrentStage, type HealthTarget, type Rollout, type Stage,
+  currentStageOf, isTrialStage, labelOf, withCurrentStage, type HealthTarget, type Rollout,
+  type Stage,
 } from '../../../../../model/rollout-record.ts'
 import type { Advance, Judged, Setback } from '../../../../../model/rollout/facts.ts'
-import { pauseFor, pauseForGaps, type Pause } from '../../../../../model/rollout/reasons.ts'
+import {
+  failureOf, pauseFor, pauseForGaps, type Failure, type Pause,
+} from '../../../../../model/rollout/reasons.ts'
 import type { Timing } from '../../../../../model/verdict/watch.ts'
 import type { Database } from '../../../../../storage/database/database.ts'
-import { controllerGapOf, type ReachedProgram } from '../../trials/programs.ts'
+import type { Member } from '../../consumers/members.ts'
+import { findDoubtful, hasRecovered } from '../../trials/outliers.ts'
+import { Outlook } from '../../trials/outlook.ts'
+import type { ReachedProgram } from '../../trials/programs.ts'
+import { setbackOf } from '../../trials/setbacks.ts'
 import { cheapProgramsOf, programsOfStage } from '../../trials/stage-scope.ts'
 import type { TrialView } from '../../trials/trial-view.ts'
 import { widenTrial, type Widening } from '../../trials/widen-trial.ts'
 import { isUnderWay } from '../overlap.ts'
 import { healthTargetOf, type Audience, type StageStart } from './audience.ts'
 
+/** The first start, a second attempt, and a repetition. */
+const stageStartsMax = 3
+
 /** The processes that the leader picks. They have the values while the record names them. */
 export class TrialAudience implements Audience {
+  readonly #database: Database
   readonly #view: TrialView
   readonly #record: ProposalRecord
   readonly #rollout: Rollout
@@ -24,6 +35,7 @@ export class TrialAudience implements Audience {
 
   constructor (database: Database, view: TrialView, record: ProposalRecord) {
     this.#cheap = cheapProgramsOf(database, view)
+    this.#database = database
     this.#view = view
     this.#record = record
     this.#rollout = record.rollout!
@@ -53,11 +65,24 @@ export class TrialAudience implements Audience {
   judge (timingOf: (stage: Stage | undefined) => Timing): Judged[] {
     const current = currentStageOf(this.#rollout)
     const stage = current !== undefined && isTrialStage(current) ? current : undefined
-    return [{ verdict: this.#view.judge(timingOf(stage)), stage, isEmpty: false, habits: [] }]
+    const { programs, judged, part, now } = this.#view
+    const isRepairing = programs.some((each) => each.isRepairing && each.places.length > 0)
+    const returned = programs.flatMap((program) => program.returned).map(({ head }) => head)
+    const recovered = returned.find((member) => hasRecovered(member, part!))
+    const [doubtful] = judged.flatMap((program) => findDoubtful(program, now) ?? [])
+    return [{
+      verdict: this.#view.judge(timingOf(stage)),
+      stage,
+      isEmpty: false,
+      habits: [],
+      repair: isRepairing ? this.outlookOf(this.#rollout).findPause() : null,
+      outlier: this.#describe(recovered, 'was unready until it got the earlier values again'),
+      doubt: this.#describe(doubtful, 'has failed soon after its wave')?.reason ?? null,
+    }]
   }
 
   setbackOf ({ verdict }: Judged): Setback | null {
-    return this.#view.setbackOf(verdict)
+    return setbackOf(this.#view, verdict)
   }
 
   async healthTargets (stage: Stage): Promise<HealthTarget[]> {
@@ -74,18 +99,35 @@ export class TrialAudience implements Audience {
 
   /** Returns a reason why no stage, no wave and no last write may start now. */
   findObstacle (): Pause | null {
-    const { gaps, programs } = this.#view
+    const { gaps } = this.#view
     // A program whose processes are unknown for the moment would get no canary.
     if (gaps.length > 0) return pauseForGaps(gaps)
-    const away = programs.find(({ lacksController }) => lacksController)
-    if (away !== undefined) return pauseForGaps([controllerGapOf(away)])
-    for (const { sample, places, isReconnecting, mayRecover } of programs) {
-      if (places.length > 0) continue
-      const instances = `instances of ${sample.name} in ${sample.tenant}`
-      if (isReconnecting) return pauseForGaps([`The ${instances} are reconnecting.`])
-      if (mayRecover) return pauseFor('recovering', `the ${instances} are not ready`)
-    }
-    return isUnderWay(this.#record) ? null : this.#findObstacleToStart()
+    const atStart = isUnderWay(this.#record) ? null : this.#findObstacleToStart()
+    return atStart ?? this.outlookOf(this.#rollout).findPause()
+  }
+
+  outlookOf (rollout: Rollout): Outlook {
+    return new Outlook(this.#database, this.#view, rollout)
+  }
+
+  /**
+   * Returns true if a stage has ended without a protected program, and one can try the values now.
+   * A program that comes and goes must not repeat it for ever.
+   */
+  mustRepeat (stage: Stage): boolean {
+    const starts = this.#record.events
+      .filter(({ type, ring }) => type === 'stage-started' && ring === labelOf(stage))
+    if (!isTrialStage(stage) || starts.length >= stageStartsMax) return false
+    const own = this.#view.programs.filter((program) => (
+      !this.#cheap.has(program) && this.#isFor(stage, program.sample.tenantId)))
+    return own.every(({ places }) => places.length === 0) && own.some(({ free }) => free.length > 0)
+  }
+
+  /** Describes a process for the record. */
+  #describe (member: Member | undefined, problem: string): Failure | null {
+    if (member === undefined) return null
+    const suspects = { count: 1, instances: [{ ...member, problem }] }
+    return failureOf({ suspects, summary: '' }, this.#record)
   }
 
   #findObstacleToStart (): Pause | null {

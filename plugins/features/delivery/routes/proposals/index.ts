@@ -72,6 +72,7 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
       ...renderProposal(request, record),
       blocked: (record.state === 'open' && authorRefusal(app.access, record)) || undefined,
       skipsSchemas: content.skipsSchemas,
+      results: record.rollout?.results,
       events: record.events.map((event) => renderEvent(request, record, event)),
     }
     return sendJson(reply, jsonBytesWith(fields, { changes: await renderChanges(record, content) }))

@@ -9,9 +9,10 @@ import { instanceStates, programsListedMax, type InstanceState } from '../../../
 import { scopeOf } from '../../consumers/inquiries.ts'
 import { ringStagesOf } from '../../rollouts/queries.ts'
 import { byName, instancesOf, type Instance } from '../../trials/forecast.ts'
+import { Outlook } from '../../trials/outlook.ts'
 import { instancesListedMax, type proposal, type rolloutDetails } from './schemas.ts'
 
-type Progress = Pick<Static<typeof rolloutDetails>, 'stages' | 'programs' | 'gaps'>
+type Progress = Pick<Static<typeof rolloutDetails>, 'stages' | 'programs' | 'gaps' | 'results'>
 type ShownInstance = NonNullable<Progress['programs']>[number]['instances'][number]
 
 const statesInRing: Record<ConsumerState, InstanceState> = {
@@ -46,12 +47,14 @@ export async function renderProgress (
     return { ...stage, consumers: counts }
   })
   const gaps = list === null ? view?.gaps ?? [] : gapsOf(list)
-  if (view === null) return { stages, gaps }
+  const { results } = record.rollout!
+  if (view === null) return { stages, gaps, ...results && { results } }
   const staged = inRings(ringStagesOf(record).flatMap((stage) => stage.rings.map(({ name }) => name)))
     .map((consumer): Instance => ({ ...consumer, state: statesInRing[consumer.state] }))
   const stagedNames = new Set(staged.map(nameOf))
   const others = outside.filter((each) => !stagedNames.has(nameOf(each)))
-  return { stages, gaps, programs: programsOf([...staged, ...others]) }
+  const programs = programsOf([...staged, ...others])
+  return { stages, gaps, programs, results: new Outlook(database, view, record.rollout!).results }
 }
 
 function nameOf ({ tenant, name, instance }: Instance): string {

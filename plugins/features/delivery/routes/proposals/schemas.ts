@@ -4,7 +4,7 @@ import { pauseCauses, type PauseCause } from '../../../../../model/rollout-recor
 import { instanceStates, programsListedMax } from '../../../../../model/trial.ts'
 import { verdictResults } from '../../../../../model/verdict/types.ts'
 import { Type } from '../../../../../lib/schema-type.ts'
-import { gaps, hasSpare, program, stage, stored } from '../../../../api/submission.ts'
+import { gaps, hasSpare, program, results, stage, stored } from '../../../../api/submission.ts'
 import { messageLimits, type Limits } from '../../../../http/limits.ts'
 import { attribution, changeType, commit, data } from '../../../../http/route-schemas.ts'
 import { job, readiness, spare, workload } from '../consumers/reported-health.ts'
@@ -54,7 +54,7 @@ const state = Type.Enum([...proposalStates], {
 const pauseMeanings: Record<PauseCause, string> = {
   manual: 'a person has paused the rollout, and must resume it',
   restored: 'the cluster was restored or recovered, and a person must resume the rollout',
-  'incomplete-list': 'instances can be missing, for example with a node',
+  'incomplete-list': 'instances can be missing, for example with a node, a connection or a controller',
   'no-consumers': 'no ring has an instance that could try the values',
   'empty-ring': 'the ring of a stage has lost all its instances',
   'no-confirmation': 'an instance has not confirmed the values for a minute',
@@ -63,6 +63,7 @@ const pauseMeanings: Record<PauseCause, string> = {
   'other-rollout': 'after an unclear failure, the rollouts for these tenants run one after the other; or instances still have the values of a failed rollout',
   recovering: 'the instances of a program are not ready, or the second attempt waits until they are back',
   frozen: 'a tenant that the write reaches is frozen',
+  untried: 'a protection requires a trial that no program can make, or the change is too large for one',
 }
 
 export const instancesListedMax = 2000
@@ -156,6 +157,7 @@ export const proposalDetails = Type.Object({
   ...proposal.properties,
   blocked: Type.Optional(Type.String({ description: 'Why an open proposal cannot be applied, if its author has lost the role.' })),
   skipsSchemas: Type.Optional(Type.Boolean({ description: 'True for a revert or an undo, which schemas do not check.' })),
+  results,
   events,
   changes: Type.Array(Type.Object({
     type: changeType,
@@ -216,5 +218,6 @@ export const rolloutDetails = Type.Object({
     }), { description: `Sorted by name. All programs together list at most ${instancesListedMax}, and omit the healthy ones with the old values first.` }),
   }), { description: `Only while the rollout runs or is paused: the first ${programsListedMax} programs that the change reaches, in rings or not.` })),
   gaps,
+  results,
   events,
 }, { examples: [{ ...example, stages: [], gaps: [], events: [exampleEvent] }] })

@@ -65,11 +65,14 @@ async function protectionRoutes (instance: FastifyInstance): Promise<void> {
       response: { 200: protection, ...problems },
     },
   }, async (request) => {
-    const { stages, exempt = [] } = request.body
+    const { stages, exempt = [], requireTrial } = request.body
+    if (requireTrial === true && stages.length === 0) {
+      throw new Problem('INVALID_FIELD', { field: '/requireTrial', reason: 'needs at least one stage' })
+    }
     for (const [at, name] of exempt.entries()) checkFault(validateCollectionName(name), `/exempt/${at}`)
     await raft.readBarrier()
     checkStages(database, stages)
-    const entry = { stages, exempt: [...new Set(exempt)] }
+    const entry = { stages, exempt: [...new Set(exempt)], ...requireTrial === true && { requireTrial } }
     const tenant = nameOf(request.params.tenant)
     await change(request, tenant, { action: 'protect', ...entry })
     return { tenant, ...entry }

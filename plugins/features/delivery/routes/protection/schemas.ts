@@ -17,15 +17,19 @@ const exempt = Type.Array(Type.String({ examples: ['switches'], limits: collecti
   description: 'Names of the collections that need no stages, and that a freeze does not stop, such as kill switches.',
 })
 
+const requireTrial = Type.Optional(Type.Boolean({
+  description: 'True if a rollout stores a change only after a program inside the protection has tried it. Otherwise, it pauses, and aborts at its deadline. Requires stages, and cluster version 6.',
+}))
+
 const exampleStages = [{ ring: '5%', seconds: 600 }, { ring: '25%', seconds: 1800 }]
 const exampleProtection = { tenant: 'acme/production', stages: exampleStages, exempt: ['switches'] }
 const exampleFreeze = { tenant: 'acme/production', reason: 'Incident 212', identity: 'corp:ann', createdAt: '2026-11-23T21:45:10.057Z' }
 
-export const newProtection = Type.Object({ stages, exempt: Type.Optional(exempt) }, {
+export const newProtection = Type.Object({ stages, exempt: Type.Optional(exempt), requireTrial }, {
   additionalProperties: false, examples: [{ stages: exampleStages }],
 })
 
-export const protection = Type.Object({ tenant, stages, exempt }, { examples: [exampleProtection] })
+export const protection = Type.Object({ tenant, stages, exempt, requireTrial }, { examples: [exampleProtection] })
 
 export const unprotected = Type.Object({
   wasProtected: Type.Boolean({ description: 'False if the tenant had no protection of its own.' }),
