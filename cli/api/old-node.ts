@@ -117,6 +117,11 @@ export function explainMissingRings (error: unknown): never {
   throw unknownFieldOf(error) === 'ring' ? oldNodeError('rings') : error
 }
 
+/** For a protection. `requireTrial` came with 0.6.0. */
+export function explainMissingRequiredTrials (error: unknown): never {
+  throw unknownFieldOf(error) === 'requireTrial' ? oldNodeError('--require-trial') : error
+}
+
 /** For a write of a key. TTLs and leases came with 0.2.0, and `--for` with 0.3.0. */
 export function explainMissingExpiry (error: unknown): never {
   const field = unknownFieldOf(error)

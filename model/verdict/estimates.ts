@@ -123,13 +123,8 @@ function usualEndOf (history: Process[], writtenAt: number): UsualEnd {
   const ended = history.filter(hasEnded).filter((process) => hasEndedBefore(process, writtenAt))
   if (ended.length === 0) return {}
   const meanLifeMs = ended.reduce((sum, process) => sum + lifeOf(process), 0) / ended.length
-  const current = history[ended.length]
-  const ageAtWriteMs = current === undefined ? 0 : writtenAt - current.startedAt
   const goodbyes = ended.filter(({ end }) => end.how === 'left').length
-  return {
-    lifeMs: Math.round(Math.max(meanLifeMs, ageAtWriteMs)),
-    saysGoodbye: goodbyes >= ended.length / 2,
-  }
+  return { lifeMs: Math.round(meanLifeMs), saysGoodbye: goodbyes >= ended.length / 2 }
 }
 
 // Do the ends since the write show harm?
@@ -138,7 +133,7 @@ function usualEndOf (history: Process[], writtenAt: number): UsualEnd {
 export function unusualEndsOf (
   history: Process[], program: ProgramPast, writtenAt: number
 ): EndedProcess[] {
-  const usual = { ...program.usualEnd, ...usualEndOf(history, writtenAt) }
+  const { lifeMs } = program.usualEnd
 
   function isUsual (process: EndedProcess): boolean {
     const saysGoodbye = process.end.how === 'left'
@@ -148,9 +143,7 @@ export function unusualEndsOf (
     // A program that starts after the write and says goodbye is probably a job.
     if (!program.ranAtWrite && saysGoodbye) return true
     if (program.ranAtWrite && isCrash(process)) return false
-    if (usual.lifeMs === undefined) return false
-    if (saysGoodbye !== (usual.saysGoodbye ?? false)) return false
-    return lifeOf(process) >= usual.lifeMs / 3
+    return lifeMs !== undefined && lifeOf(process) >= lifeMs / 3
   }
 
   // Only a successor proves that a silent process has ended.
@@ -171,12 +164,8 @@ export function isBackingOff (unusualEnds: EndedProcess[], writtenAt: number): b
 }
 
 /** Returns the time after which the newest process is unlikely to end like those before it. */
-export function probationMs (
-  history: Process[], unusualEnds: EndedProcess[], wasUnwell: boolean, writtenAt: number
-): number {
+export function probationMs (unusualEnds: EndedProcess[], writtenAt: number): number {
   const livesMs = unusualEnds.slice(-3).map((process) => timeWithValues(process, writtenAt))
-  const previous = history.at(-2)
-  if (wasUnwell && isLost(previous)) livesMs.push(lifeOf(previous))
   return 2 * Math.max(0, ...livesMs)
 }
 
@@ -214,17 +203,7 @@ export function wasInCrashLoop (history: Process[], current: Process, writtenAt:
 
   const lifeMs = lifeOf(crashed)
   const hasRecovered = current !== crashed && writtenAt - current.startedAt > 2 * lifeMs
-  if (hasRecovered) return false
-  const downMs = (history[at + 1]?.startedAt ?? writtenAt) - crashed.end.at
-  return lifeMs < shortLifeMs || downMs > lifeMs
-}
-
-/**
- * Nodes forget old processes. If an earlier verdict has found more unwell instances, this many of
- * the present crash loops have probably started before the write.
- */
-export function countOldCrashLoops (earlier: Baseline | undefined, unwell: number): number {
-  return Math.max(0, (earlier?.unwell ?? 0) - unwell)
+  return lifeMs < shortLifeMs && !hasRecovered
 }
 
 function isLost (process: Process | undefined): process is EndedProcess {

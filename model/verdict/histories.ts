@@ -19,7 +19,8 @@ export function historiesOf (processes: Process[], writtenAt: number): Histories
   const histories: History[] = []
   const updated = new Set<Process>()
   const running = new Map<Process, History>()
-  const vacancies = new Vacancies()
+  /** The instances without a running process. The last one has ended last. */
+  const vacancies: History[] = []
   /** These have started in addition to the others, and may turn out to replace one of them. */
   const surges: Process[] = []
   /** These have followed a lost process with another name, and may rather belong to an update. */
@@ -30,7 +31,7 @@ export function historiesOf (processes: Process[], writtenAt: number): Histories
   }
 
   function start (process: Process): void {
-    const history = vacancies.take(process.instance) ?? []
+    const history = vacancies.pop() ?? []
     const previous = history.at(-1)
     const awaitedUntil = previous?.end?.awaitedUntil ?? -Infinity
     const isAdditional = awaitedUntil <= Math.min(writtenAt, process.startedAt)
@@ -47,11 +48,11 @@ export function historiesOf (processes: Process[], writtenAt: number): Histories
     const history = running.get(process)!
     running.delete(process)
     const successor = at > writtenAt ? takeSuccessor(process) : undefined
-    if (successor === undefined) return vacancies.add(history)
+    if (successor === undefined) return void vacancies.push(history)
 
     const formerHistory = running.get(successor)!
     formerHistory.pop()
-    if (isLostSinceWrite(formerHistory.at(-1))) vacancies.add(formerHistory)
+    if (isLostSinceWrite(formerHistory.at(-1))) vacancies.push(formerHistory)
     history.push(successor)
     running.set(successor, history)
     // Without this condition, one additional process would hide the crash loops of all others.
@@ -92,24 +93,4 @@ function eventsOf (processes: Process[]): ProcessEvent[] {
     events.push({ type: 'end', at: Math.max(process.end.at, process.startedAt), process })
   }
   return events.sort((a, b) => a.at - b.at)
-}
-
-/** The instances without a running process. */
-class Vacancies {
-  readonly #open = new Set<History>()
-  readonly #byName = new Map<string, History>()
-  readonly #stack: History[] = []
-
-  add (history: History): void {
-    this.#open.add(history)
-    this.#byName.set(history.at(-1)!.instance, history)
-    this.#stack.push(history)
-  }
-
-  /** Returns the instance with this name, or else the one whose process has ended last. */
-  take (name: string): History | undefined {
-    let history = this.#byName.get(name) ?? this.#stack.pop()
-    while (history !== undefined && !this.#open.delete(history)) history = this.#stack.pop()
-    return history
-  }
 }

@@ -68,7 +68,6 @@ export function examineProgram (group: Process[], facts: Facts, rules: Rules): P
   const context = { facts, rules, ranAtWrite, hasConfirmation }
   const statuses = instances.flatMap((instance) => statusOf(instance, context) ?? [])
   const unwell = statuses.filter(({ wasUnwell }) => wasUnwell).length
-  excuseCrashLoops(statuses, estimate.countOldCrashLoops(earlier, unwell))
   markVanished(statuses, histories, past, facts)
 
   const repaired = isRepaired(instances, statuses, context) ? unwell : 0
@@ -87,12 +86,8 @@ function instanceOf (history: History, past: estimate.ProgramPast, writtenAt: nu
   const wasUnwell = atWrite !== undefined &&
     (atWrite.wasUnwell || estimate.wasInCrashLoop(history, atWrite, writtenAt))
   const unusualEnds = estimate.unusualEndsOf(history, past, writtenAt)
-  const probationMs = estimate.probationMs(history, unusualEnds, wasUnwell, writtenAt)
+  const probationMs = estimate.probationMs(unusualEnds, writtenAt)
   return { history, last: history.at(-1)!, wasUnwell, unusualEnds, probationMs }
-}
-
-function excuseCrashLoops (statuses: Status[], count: number): void {
-  for (const status of inState(statuses, 'crash-loop').slice(0, count)) status.state = 'unwell'
 }
 
 /** If a whole program has left without a request, its instances can be lost instead of stopped. */

@@ -76,14 +76,24 @@ t.test('does not blame a direct write for the failure of a trial', async (t) => 
   matches(t, body, { result: 'good', running: 1 })
 })
 
-t.test('gives no trial to a process whose values would change by more than 1 MiB', async (t) => {
+t.test('gives the largest proposal to one canary', async (t) => {
   const fleet = await Fleet.create(t, node)
   await fleet.add(2)
-  const changes = ['A', 'B', 'C'].map((key) => fleet.put(key, 'x'.repeat(400_000)))
-  const { id, forecast } = await fleet.write(changes, { stages })
+  const id = await fleet.start([...'ABCDEFGHIJ'].map((key) => fleet.put(key, 'x'.repeat(400_000))))
+  await fleet.event(id, 'stage-confirmed')
+  t.strictSame(fleet.exposed.map(({ trial }) => trial!.changes.length), [10])
+})
+
+t.test('pauses if a new sharing is too large for a trial', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const lists = { tenant: fleet.tenant, collection: 'lists' }
+  await fleet.write([{ type: 'collection-create', ...lists }])
+  for (let key = 0; key < 22; key++) await fleet.write([{ ...lists, key: `k${key}`, data: 'x'.repeat(400_000) }])
+  await fleet.add(2)
+  const { id, forecast } = await fleet.write([{ type: 'collection-update', ...lists, shared: true }], { stages })
   matches(t, forecast, { programs: [], untried: [{ name: 'web', instances: 2, cause: 'too-large' }] })
-  await fleet.event(id, 'finished')
-  t.strictSame(fleet.exposed, [])
+  matches(t, forecast.results.programs, [{ name: 'web', result: 'blocked', cause: 'too-large' }])
+  matches(t, await fleet.event(id, 'paused'), { pauseCause: 'untried' })
 })
 
 t.test('refuses an invalid announcement, and sends no trial on a filtered stream', async (t) => {

@@ -9,7 +9,8 @@ export const suites = ['quick', 'slow', 'ecosystem']
 
 const folders = {
   slow: [
-    'clients/contract', 'clients/go', 'clients/python', 'test/cluster', 'test/crash', 'test/delivery/model', 'test/delivery/weather',
+    'clients/contract', 'clients/go', 'clients/python', 'test/cluster', 'test/crash', 'test/delivery/evidence',
+    'test/delivery/model', 'test/delivery/weather',
     'test/formats',
     'test/fuzz', 'test/raft/conformance', 'test/rollouts/transcripts', 'test/runner', 'test/simulation',
     'test/stalled-clients', 'test/store',

@@ -4,6 +4,7 @@ import { escapeLine } from '../../../lib/escape-controls.ts'
 import { isWithin } from '../../../model/names.ts'
 import type { StageRequest } from '../../../model/rollout-record.ts'
 import { statusOf, type ShownProtection } from '../../../presentation/protection.ts'
+import { explainMissingRequiredTrials } from '../../api/old-node.ts'
 import { tenantPath } from '../../api/paths.ts'
 import { callProtection, listProtections, tenantNameOf } from '../../api/protections.ts'
 import { addNodeOptions, type NodeOptions } from '../../options/node-options.ts'
@@ -45,6 +46,7 @@ async function run (tenant: string | undefined, options: Options, command: Comma
   if (tenant === undefined) command.error('missing tenant. Name it before the options.')
   const before = await listProtections(url)
   const set = await callProtection<ShownProtection>(url, 'PUT', `${tenantPath(tenant)}/protection`, { stages, exempt, requireTrial })
+    .catch(explainMissingRequiredTrials)
   if (json) printJson(set)
   else stdout.write(`${protectionText(set)}\n`)
   const nearest = before.protections.findLast((each) => isWithin(set.tenant, each.tenant))

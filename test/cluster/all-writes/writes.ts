@@ -71,7 +71,7 @@ export const writes = {
   async * guards (team) {
     const { site, tenant, web, api } = team
     await team.import([{ type: 'collection-create', tenant: web, collection: 'switches' }, team.put('A', 1, web)])
-    for (const name of [web, api]) await site.send('PUT', `${pathOf(name)}/protection`, { stages, exempt: ['switches'] })
+    for (const name of [web, api]) await site.send('PUT', `${pathOf(name)}/protection`, { stages, exempt: ['switches'], requireTrial: name === api })
     for (const name of [tenant, web]) await site.send('PUT', `${pathOf(name)}/freeze`, { reason: 'Holidays' })
     yield
     await site.send('DELETE', `${pathOf(tenant)}/freeze`)

@@ -21,6 +21,7 @@ export class Link {
   #reports = 0
   /** The process has had a state. */
   #isOpen = false
+  #isCut = false
 
   constructor (cluster: Cluster, random: Random, owner: Owner) {
     this.#cluster = cluster
@@ -30,7 +31,7 @@ export class Link {
   }
 
   get isConnected (): boolean {
-    return this.#connection !== null
+    return this.#connection !== null && !this.#isCut
   }
 
   get hasState (): boolean {
@@ -38,7 +39,7 @@ export class Link {
   }
 
   send (fields: Partial<Report> = {}): void {
-    if (this.#connection === null || !this.#isOpen) return
+    if (this.#connection === null || !this.#isOpen || this.#isCut) return
     const report = { ...this.#owner.report, ...fields }
     this.#connection.node.receive(report)
     if (report.rejected !== undefined && report.endedBy !== 'program') this.#cluster.feed.onRejection(report)
@@ -50,13 +51,30 @@ export class Link {
     this.#connection?.close()
   }
 
+  /** @param isSilent packets are dropped, so the node keeps its end of the stream */
+  cut (isSilent: boolean): void {
+    this.#isCut = true
+    if (!isSilent) this.#drop()
+  }
+
+  restore (): void {
+    if (this.#isCut) this.#drop()
+    this.#isCut = false
+  }
+
   /** Runs an action later, if the process is still active then. */
   after (ms: number, action: () => void): void {
     this.#cluster.clock.after(ms, () => { if (this.#owner.isActive()) action() })
   }
 
+  #drop (): void {
+    if (this.#connection === null) return
+    this.#connection.close()
+    this.#retry()
+  }
+
   #take (): boolean {
-    const state = this.#owner.isActive() ? this.#connection?.stream.state() : null
+    const state = this.#owner.isActive() && !this.#isCut ? this.#connection?.stream.state() : null
     if (state == null) return false
     this.#isOpen = true
     return this.#owner.take(state)
@@ -64,7 +82,7 @@ export class Link {
 
   #connect (): void {
     const cluster = this.#cluster
-    if (!cluster.isBalancerUp) return this.#retry()
+    if (!cluster.isBalancerUp || this.#isCut) return this.#retry()
     const { report } = this.#owner
     const node = this.#random.pick(cluster.up)
     const { exchange } = node

@@ -1,6 +1,7 @@
 import { supportedClusterVersion } from '../../../model/cluster-version.ts'
 import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
-import { hasStarted, type StageRequest } from '../../../model/rollout-record.ts'
+import { hasStarted, type HealthTarget, type StageRequest } from '../../../model/rollout-record.ts'
+import type { HealthResult } from '../../../model/rollout/health-log.ts'
 import { refusedParts } from '../../../model/trial.ts'
 import type { Command, CommandDraft, Operation, Outcome } from '../../../model/types.ts'
 import type { Verdict } from '../../../model/verdict/types.ts'
@@ -35,6 +36,8 @@ export interface RolloutOptions {
   isInRing?: boolean
   /** Returns a function that replaces `propose`, and sees each write of the cluster. */
   observe?: (context: LeaderContext) => LeaderContext['propose']
+  /** Answers the health check `errors`, which `protect` registers. */
+  healthOf?: (target: HealthTarget) => HealthResult
   /** Sees each verdict of the driver and the alarms. */
   onVerdict?: (now: number, verdict: Verdict) => void
 }
@@ -90,7 +93,7 @@ export class Rollouts implements Feed {
         view.judge = (...args) => observed(judge(...args))
         return view
       },
-      checkHealth: async () => ({ result: 'good' }),
+      checkHealth: async (_, target) => options.healthOf?.(target) ?? { result: 'good' },
       authorRefusal: () => null,
       describe: ({ code }) => code,
     })
@@ -114,6 +117,21 @@ export class Rollouts implements Feed {
   get source (): Feed['source'] {
     const tenant = this.#isInRing ? ringTenant : place.tenant
     return { tenants: [...this.#database.catalog.tenantByName(tenant)!.path], inherit: this.#isInRing }
+  }
+
+  /** Shares the key with `acme/staging` and `acme/production`, and protects the second. */
+  async protect (stages: StageRequest[], requireTrial: boolean): Promise<void> {
+    const tenants = ['acme/staging', 'acme/production'].map((tenant): Operation => ({ type: 'tenant-create', tenant }))
+    const sharing: Operation = { type: 'collection-update', ...place, data: Buffer.from('{"shared":true}') }
+    await this.#apply({ kind: 'write', compare: [], then: [...tenants, sharing] })
+    const check = { name: 'errors', url: 'http://127.0.0.1/', type: 'http', headers: {}, timeoutMs: 1000 } as const
+    await this.#apply({ kind: 'settings', settings: { healthChecks: [check] } })
+    const change = { action: 'protect' as const, stages, exempt: [], ...requireTrial && { requireTrial } }
+    await this.#apply({ kind: 'guard', tenant: 'acme/production', change })
+  }
+
+  pathOf (tenant: string): number[] {
+    return [...this.#database.catalog.tenantByName(tenant)!.path]
   }
 
   /** The newest rollout. */
@@ -149,10 +167,10 @@ export class Rollouts implements Feed {
   open (node: Node, { report, receive }: Reader): Stream {
     const { clock } = this.#cluster
     const { recorder } = node.exchange!
-    const { tenants: path, inherit } = this.source
+    const { tenants: path, inherit } = report
     const key = report.streamKey!
     const pick = pickOf(path.at(-1)!, key)
-    const isNew = recorder.announce({ ...report, intervalSeconds: 1 }, '', pick)
+    const isNew = report.job !== true && recorder.announce({ ...report, intervalSeconds: 1 }, '', pick)
     let [state, trial, isClosed]: [State | null, string | undefined, boolean] = [null, undefined, false]
     let lines: ReturnType<TrialDelivery['open']> | undefined
     const onTrial = (id: string | undefined): void => {

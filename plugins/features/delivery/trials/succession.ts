@@ -1,4 +1,5 @@
 /* Fills the places whose processes have ended. */
+import { withoutRandomPart } from '../../../../model/exposure.ts'
 import { trialLimits } from '../../../../model/trial.ts'
 import { isCrash, surgeMs } from '../../../../model/verdict/estimates.ts'
 import { historiesOf } from '../../../../model/verdict/histories.ts'
@@ -70,9 +71,9 @@ export function awaitVictims (program: ReachedProgram, part: string, now: number
  * @param startedAt the start of the trial
  */
 export function fillWithSuccessors (
-  program: ReachedProgram, startedAt: number, now: number
+  program: ReachedProgram, part: string, startedAt: number, now: number
 ): boolean {
-  const vacant = program.places.filter((place) => isVacant(place, now))
+  const vacant = program.places.filter(isVacant)
   if (vacant.length === 0) return false
   const newcomers = newcomersOf(program, startedAt)
   if (newcomers.size === 0) return false
@@ -89,13 +90,26 @@ export function fillWithSuccessors (
     return isNew && program.free.some((other) => other !== unit)
   }
 
+  /** Only for the sole canary of a program, because the values have then worked nowhere else. */
+  function spreadsHarm (place: TrialPlace, unit: Unit): boolean {
+    if (program.places.length > 1) return false
+    const ended = place.unit!.head
+    const { how, reason, at } = ended.end!
+    const isLastHealthy = unit.head.startedAt < at - noticeMs && program.free.length < 2
+    if (isLastHealthy && !isReadyWith(ended, part)) return true
+    // A silent canary may hang or be cut off with the values, while a deploy adds other hosts.
+    const isSilent = how === 'lost' && reason === undefined && !isAbandoned(place, now)
+    const mayStillRun = isSilent && (ended.probe !== undefined || ended.lacksStream === false)
+    return mayStillRun && withoutRandomPart(unit.head.instance) !== withoutRandomPart(ended.instance)
+  }
+
   let isChanged = false
   // All successors get their places first, so that none of them stands in for another.
   for (const fits of [isSuccessor, canStandIn]) {
     for (const place of vacant) {
       if (isRunning(place.unit)) continue
       const ended = place.unit!.head
-      const newcomer = [...newcomers].find((unit) => fits(ended, unit))
+      const newcomer = [...newcomers].find((unit) => fits(ended, unit) && !spreadsHarm(place, unit))
       if (newcomer === undefined) continue
       newcomers.delete(newcomer)
       occupy(program, place, newcomer)
@@ -132,12 +146,9 @@ export function hasLeft ({ unit }: TrialPlace): boolean {
 }
 
 /** Returns true if the process of a place is known to have ended. */
-function isVacant (place: TrialPlace, now: number): boolean {
-  const { end, lacksStream } = place.unit?.head ?? {}
-  if (end === undefined || end.how === 'missing') return false
-  // With an open stream, a silent process may hang or be cut off, and still have the values.
-  const mayStillRun = end.how === 'lost' && end.reason === undefined && lacksStream === false
-  return !mayStillRun || isAbandoned(place, now)
+function isVacant ({ unit }: TrialPlace): boolean {
+  const end = unit?.head.end
+  return end !== undefined && end.how !== 'missing'
 }
 
 function isLost (place: TrialPlace, now: number): boolean {

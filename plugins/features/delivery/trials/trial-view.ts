@@ -95,7 +95,7 @@ export class TrialView {
     for (const program of this.programs.filter(hasPlaces)) {
       const isFilled = program.isRepairing
         ? continueRepair(program, this.part!)
-        : fillWithSuccessors(program, this.#startedAt, this.now)
+        : fillWithSuccessors(program, this.part!, this.#startedAt, this.now)
       if (isFilled) isChanged = true
     }
     if (!isChanged) return null
