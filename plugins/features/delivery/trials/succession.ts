@@ -1,5 +1,4 @@
 /* Fills the places whose processes have ended. */
-import { withoutRandomPart } from '../../../../model/exposure.ts'
 import { trialLimits } from '../../../../model/trial.ts'
 import { isCrash, surgeMs } from '../../../../model/verdict/estimates.ts'
 import { historiesOf } from '../../../../model/verdict/histories.ts'
@@ -100,7 +99,7 @@ export function fillWithSuccessors (
     // A silent canary may hang or be cut off with the values, while a deploy adds other hosts.
     const isSilent = how === 'lost' && reason === undefined && !isAbandoned(place, now)
     const mayStillRun = isSilent && (ended.probe !== undefined || ended.lacksStream === false)
-    return mayStillRun && withoutRandomPart(unit.head.instance) !== withoutRandomPart(ended.instance)
+    return mayStillRun && hostOf(unit.head) !== hostOf(ended)
   }
 
   let isChanged = false
@@ -149,6 +148,11 @@ export function hasLeft ({ unit }: TrialPlace): boolean {
 function isVacant ({ unit }: TrialPlace): boolean {
   const end = unit?.head.end
   return end !== undefined && end.how !== 'missing'
+}
+
+/** A default name such as `web-7d9f:1:48151623` starts with the host. */
+function hostOf ({ instance }: Member): string {
+  return instance.split(':', 1)[0]!
 }
 
 function isLost (place: TrialPlace, now: number): boolean {
