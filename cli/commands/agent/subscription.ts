@@ -147,6 +147,7 @@ export class Subscription {
         ? false
         : { ...consumer, instance, name, collections: [target.collection], manual: true },
     }, rings)
+    if (options.unseal === undefined) replica.reportKeepsSealed([target.collection])
     const subscription = new Subscription(replica, target, folder, instance, credentials)
     if (subscription.#currentState().committed === null) {
       await subscription.close()

@@ -1,7 +1,7 @@
 import { randomInt, randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
 import { parse } from 'node:path'
-import { inspect } from 'node:util'
+import { inspect, isDeepStrictEqual } from 'node:util'
 import { assertName, assertTimeout } from './checks.ts'
 import { ConsumerProbe } from './consumer-probe.ts'
 import { Listeners, type Call } from './listeners.ts'
@@ -62,6 +62,7 @@ export interface Report {
   /** The id of the trial in the state of `revision`. */
   trial?: string | undefined
   rejected?: Rejected | undefined
+  keepsSealed?: readonly string[] | undefined
   readiness?: Readiness | undefined
   job?: true | undefined
   workload?: true | undefined
@@ -102,6 +103,7 @@ export class Consumer {
   #confirmed = 0
   #rejected: Report['rejected']
   #readiness: Readiness | undefined
+  #keepsSealed: readonly string[] = []
   /** The time of the last step or new state. */
   #activeAt = 0
 
@@ -220,6 +222,13 @@ export class Consumer {
     return isNew
   }
 
+  /** Returns true if the list is new. */
+  setKeepsSealed (collections: readonly string[]): boolean {
+    const before = this.#keepsSealed
+    this.#keepsSealed = [...new Set(collections)].sort().slice(0, collectionsMax)
+    return !isDeepStrictEqual(before, this.#keepsSealed)
+  }
+
   /**
    * @param copyRevision the revision of the copy, which also advances without a step
    * @param rejectedTrial does not limit the reported revision, because the copy continues without this trial
@@ -241,6 +250,7 @@ export class Consumer {
       trial,
       rejected: newest && reportable(newest),
       readiness: this.#readiness,
+      ...this.#keepsSealed.length > 0 && { keepsSealed: this.#keepsSealed },
       ...isQuiet && { intervalSeconds: quiet.intervalSeconds },
     }
   }

@@ -8,7 +8,7 @@ import { linesOf, silenceMsOf } from './http.ts'
 export interface Answer {
   reportSeconds: number
   stopped?: true
-  problem?: unknown
+  problem?: { code?: string }
 }
 
 /** The tenant and the token of the request for a WebSocket. They also apply to its reports. */

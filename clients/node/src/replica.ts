@@ -441,6 +441,15 @@ export class Replica extends EventEmitter<Events> {
   }
 
   /**
+   * Sets the collections whose sealed values the program gets as ciphertext, or not at all.
+   *
+   * @internal
+   */
+  reportKeepsSealed (collections: readonly string[]): void {
+    if (this.#consumer?.setKeepsSealed(collections) === true) this.#reporter.request()
+  }
+
+  /**
    * Ends the rejection of a manual consumer that cannot confirm yet.
    *
    * @internal

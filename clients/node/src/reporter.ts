@@ -19,6 +19,8 @@ const firstRetryMs = 1000
 const retryMsMax = 30_000
 /** A node without the route may be upgraded later. */
 const unsupportedMs = 600_000
+/** Behind a load balancer, a node of 0.5.0 can be upgraded while the stream stays open. */
+const olderNodeMs = 60_000
 const closeMsMax = 500
 /** A process that still runs this long after its goodbye has found new work, and reports again. */
 const afterGoodbyeMs = 1000
@@ -48,6 +50,8 @@ export class Reporter {
   #intervalMs = intervalMsDefault
   /** The earliest time of the next request, as in `performance.now()`. */
   #notBefore = 0
+  /** Until this time, reports omit the fields that nodes of 0.5.0 refuse. */
+  #omitUntil = 0
 
   /** @param next returns the current report, or null while no node confirms the copy */
   constructor (http: Http, headers: Record<string, string>, next: () => { tenantId: string, report: Report } | null) {
@@ -77,6 +81,7 @@ export class Reporter {
   restart (socket: FeedSocket | null): void {
     if (this.#closed !== null) return socket?.destroy()
     this.#isHeld = false
+    this.#omitUntil = 0
     this.#socket = socket
     if (socket !== null) socket.onAnswer = (answer) => this.#handleAnswer(answer)
     if (this.#isLeaving) return
@@ -119,7 +124,8 @@ export class Reporter {
       // An earlier report that arrives later would revive the consumer.
       void Promise.all([this.#request, this.#goodbye]).then(async () => {
         if (last === null || !this.#isSupported) return resolve(false)
-        const report = { ...last.report, stopped: true, endedBy } as const
+        // On a WebSocket, the refusal of an unknown field does not show that it answers a goodbye.
+        const report = { ...forRelease5(last.report), stopped: true, endedBy } as const
         // A node of 0.2.0 refuses the field `failed`. It lists the consumer as rejecting instead.
         const isSent = failed === true && await this.#send(last.tenantId, { ...report, failed }, limit.signal)
         resolve(isSent || await this.#send(last.tenantId, report, limit.signal))
@@ -148,13 +154,19 @@ export class Reporter {
     this.#goodbye = null
     this.#removeHook ??= onNaturalEnd(() => this.#leave())
     this.#abort = new AbortController()
-    this.#request = this.#send(next.tenantId, next.report, this.#abort.signal).then(() => {
+    const report = performance.now() < this.#omitUntil ? forRelease5(next.report) : next.report
+    this.#request = this.#send(next.tenantId, report, this.#abort.signal).then(() => {
       this.#request = null
       this.#schedule()
     })
   }
 
-  #handleAnswer ({ reportSeconds }: Answer): void {
+  #handleAnswer ({ reportSeconds, problem }: Answer): void {
+    if (problem?.code === 'INVALID_FIELD' && performance.now() >= this.#omitUntil) {
+      this.#omitUntil = performance.now() + olderNodeMs
+      this.#notBefore = 0
+      this.#isDue = true
+    }
     if (reportSeconds > 0) this.#intervalMs = Math.min(intervalMsMax, reportSeconds * 1000)
     if (this.#request === null) this.#schedule()
   }
@@ -170,6 +182,10 @@ export class Reporter {
     } catch (error) {
       if (signal.aborted) return false
       const { code, status, retryAfterMs } = ChangewellError.from(error)
+      if (status === 400 && forRelease5(report) !== report) {
+        this.#omitUntil = performance.now() + olderNodeMs
+        return await this.#send(tenantId, forRelease5(report), signal)
+      }
       // Nodes up to 0.4.0 refuse these fields. The next report can reach a newer node.
       const { readiness, job, endedBy, workload, spare, ...older } = report
       const hasNewFields = (readiness ?? job ?? endedBy) !== undefined
@@ -190,4 +206,11 @@ export class Reporter {
     })
     this.#handleAnswer(JSON.parse(await bodyOf(response)))
   }
+}
+
+/** Omits the fields that nodes of 0.5.0 refuse. Returns the same object if it has none. */
+function forRelease5 (report: Body): Body {
+  const { keepsSealed, rejected } = report
+  if (keepsSealed === undefined && rejected?.cutOff === undefined) return report
+  return { ...report, keepsSealed: undefined, rejected: rejected && { ...rejected, cutOff: undefined } }
 }

@@ -15,6 +15,8 @@ export interface Rejected {
   reason: string
   /** The id of the trial in this state. */
   trial?: string | undefined
+  /** The process has left the trial while it reached no node, and has then recovered. */
+  cutOff?: true | undefined
 }
 
 /** A rejected state that stops the copy. */
