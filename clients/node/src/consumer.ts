@@ -163,6 +163,8 @@ export class Consumer {
    */
   start (revision: number, before = 0): void {
     this.probe?.add(revision, before < revision ? this.#appliedOf(before) : 0)
+    // A trial can end or return at the same revision. The earlier confirmation was about other values.
+    if (revision === before) this.#confirmed = Math.max(0, Math.min(this.#confirmed, revision - 1))
     // After a restore, earlier revisions belong to another history.
     if (revision < this.#step) {
       this.#confirmed = 0
@@ -203,6 +205,13 @@ export class Consumer {
   reject (revision: number, reason: string): void {
     this.#confirmed = Math.max(0, Math.min(this.#confirmed, revision - 1))
     this.#rejected = this.#rejectionOf({ revision, reason })
+  }
+
+  /** Returns true if the program needs the committed values back. A spare serves no one. */
+  failsWith (trialId: string | undefined): boolean {
+    if (trialId === undefined || this.#identity.spare) return false
+    // After a failed script of `sync`, the trial stays in the files.
+    return this.#readiness?.state === 'unready' || (this.#isManual && this.#rejected?.trial === trialId)
   }
 
   /** Returns true if there was a rejection. */

@@ -22,6 +22,7 @@ import type { Change, Step } from './step.ts'
 import { StepBuffer } from './step-buffer.ts'
 import { openValue, type Decrypt } from './sealed.ts'
 import type { Trial } from './trial.ts'
+import { TrialLease } from './trial-lease.ts'
 import { copyNameOf, Update } from './update.ts'
 import { Validation, type Validate } from './validation.ts'
 import { View } from './view.ts'
@@ -127,6 +128,15 @@ export class Replica extends EventEmitter<Events> {
   readonly #loops = new WeakSet<StepBuffer<unknown>>()
   /** Functions that check whether a promise can settle. */
   readonly #waiters = new Set<() => void>()
+  readonly #trialLease = new TrialLease({
+    isFailing: () => this.#consumer?.failsWith(this.#copy.trial?.id) === true,
+    report: () => this.#consumer!.report(this.#copy.revision),
+    onExpiry: () => { this.#leaving = this.#leaveTrial().finally(() => { this.#leaving = null }) },
+    onRejection: () => this.#reporter.request(),
+  })
+
+  /** Set during `#leaveTrial`, because calls of the validator must not overlap. */
+  #leaving: Promise<void> | null = null
   #state: State = 'starting'
   #problem: ChangewellError | null = null
   /** The id in the last event `trial`. */
@@ -511,6 +521,7 @@ export class Replica extends EventEmitter<Events> {
     // As a callback, this method can get any argument, such as null.
     const reported = this.#reporter.close({ endedBy: ending?.endedBy })
     this.#consumer?.probe?.stop()
+    this.#trialLease.stop()
     this.#closing.abort()
     this.#publish('closed', this.#problem)
     await Promise.all([this.#file?.close(), reported])
@@ -538,11 +549,27 @@ export class Replica extends EventEmitter<Events> {
     if (rejection != null) return { tenantId: rejection.tenantId, report: this.#consumer.reportOf(rejection) }
     if (this.#state !== 'current') return null
     const report = this.#consumer.report(this.#copy.revision, this.#validation?.rejectedTrial)
+    const left = this.#trialLease.rejection
+    if (left !== null && left.revision >= (report.rejected?.revision ?? 0)) report.rejected = left
     return { tenantId: this.#copy.tenant!.id, report }
   }
 
+  /** Returns to the committed values without a node. */
+  async #leaveTrial (): Promise<void> {
+    if (await this.#validation?.acceptsCommitted() === false) return
+    const { trial, revision } = this.#copy
+    if (trial === null || this.#state === 'closed') return
+    warn('The program fails with a trial, and no node responds. It returns to the committed values.')
+    this.#trialLease.leave(trial.id, revision)
+    // No report may confirm this trial any longer.
+    this.#consumer!.trials.clear()
+    this.#publish(this.#state, this.#problem, this.#copy.apply(new Update(), revision), revision)
+  }
+
   /** @param problem the reason why the data may be out of date */
-  async #receive (revision: number, update: Update, trial: Trial | null, problem?: ChangewellError): Promise<void> {
+  async #receive (revision: number, update: Update, sent: Trial | null, problem?: ChangewellError): Promise<void> {
+    if (this.#leaving !== null) await this.#leaving
+    const trial = this.#trialLease.renew(revision, sent)
     if (this.#validation === null || this.#closing.signal.aborted) return this.#apply(revision, update, trial, problem)
     const { rejection, rejectedTrial } = this.#validation
     const accepted = await this.#validation.check(revision, update, trial)
@@ -583,6 +610,7 @@ export class Replica extends EventEmitter<Events> {
 
   #handleProblem (problem: ChangewellError): void {
     this.#validation?.forget()
+    if (this.#copy.trial !== null) this.#trialLease.loseContact()
     const isForbidden = problem.status === 403 && isRejection(problem)
     const changes = isForbidden && this.#options.onForbidden === 'clear' ? this.#clear() : []
     this.#publish(this.#state === 'current' ? 'stale' : this.#state, problem, changes)

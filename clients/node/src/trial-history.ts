@@ -13,6 +13,10 @@ export class TrialHistory {
     this.#starts = [...this.#starts.filter((start) => start.revision < revision), { revision, id }].slice(-lengthMax)
   }
 
+  clear (): void {
+    this.#starts = []
+  }
+
   idAt (revision: number): string | undefined {
     return this.#starts.filter((start) => start.revision <= revision).at(-1)?.id
   }

@@ -109,6 +109,11 @@ export class Validation {
     return null
   }
 
+  /** Returns true if the program accepts the copy without its trial. */
+  async acceptsCommitted (): Promise<boolean> {
+    return await this.#ask(this.#copy.revision, this.#copy.committedCollections(), null) === null
+  }
+
   /** Drops the rejected changes. Each new connection continues at the revision of the copy, and sends them again. */
   forget (): void {
     this.#candidate = null
