@@ -33,6 +33,7 @@ type rejection struct {
 	Revision int64  `json:"revision"`
 	Reason   string `json:"reason"`
 	Trial    string `json:"trial,omitempty"`
+	CutOff   bool   `json:"cutOff,omitempty"`
 }
 
 func newRejection(revision int64, reason string) *rejection {
@@ -84,7 +85,8 @@ func (c *consumerState) startStep(before, revision int64) {
 		c.probed.startStep(before, revision)
 	}
 	if before >= revision {
-		before = 0
+		// A trial can end or return at the same revision. The earlier confirmation was about other values.
+		before, c.confirmed = 0, max(0, min(c.confirmed, revision-1))
 	}
 	if c.rejected != nil {
 		before = max(0, min(before, c.rejected.Revision-1))
@@ -152,7 +154,7 @@ func (c *consumerState) report(copyRevision int64) *report {
 	}
 	rejected := c.rejection()
 	if rejected != nil {
-		rejected = &rejection{rejected.Revision, rejected.Reason, c.trials.at(rejected.Revision)}
+		rejected = &rejection{Revision: rejected.Revision, Reason: rejected.Reason, Trial: c.trials.at(rejected.Revision)}
 	}
 	return &report{
 		Name: c.Name, Instance: c.Instance, Collections: c.Collections,

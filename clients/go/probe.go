@@ -69,12 +69,15 @@ func callProbe(ctx context.Context, ready func(context.Context) error) (err erro
 }
 
 func (r *Replica) recordProbe(err error, isAfterChange bool) {
+	defer r.leaveExpiredTrial()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err == nil {
 		r.consumer.probed.passed = r.consumer.probed.started
 	}
-	if isNewState := r.probe.record(err, isAfterChange); isNewState || isAfterChange {
+	isNewState := r.probe.record(err, isAfterChange)
+	hasRecovered := r.lease.checkRecovery(r.probe.current().State, r.consumer.report(r.Snapshot().revision).Revision)
+	if isNewState || isAfterChange || hasRecovered {
 		r.reporter.due.raise()
 	}
 }

@@ -50,6 +50,8 @@ type Replica struct {
 	closing       sync.Once
 	snapshot      atomic.Pointer[Snapshot] // replaced only with mu
 
+	stepMu sync.Mutex // held from the validation of a state to its publication
+
 	fileMu  sync.Mutex
 	file    *copyFile // nil without a folder
 	saveDue signal
@@ -63,6 +65,7 @@ type Replica struct {
 	steps          int // counts the snapshots with new data
 	held           *heldState
 	refusal        *rejection // the node still sends a trial that Options.Validate has rejected
+	lease          trialLease
 	consumer       *consumerState
 	probe          *probeState // nil without a probe
 	probeDue       signal      // raised when the program may have applied a change

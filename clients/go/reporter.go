@@ -203,12 +203,19 @@ func (r *reporter) send(ctx context.Context, current *report) error {
 	if err != nil {
 		return err
 	}
-	if r.sendOnSocket(ctx, current, body) {
+	// Nodes of 0.5.0 refuse this field, and only a request shows which report they refuse.
+	isCutOff := current.Rejected != nil && current.Rejected.CutOff
+	if !isCutOff && r.sendOnSocket(ctx, current, body) {
 		r.isUnsupported = false
 		return nil
 	}
 	var received answer
 	err = r.client.call(ctx, "/tenants/"+current.tenantID+"/consumers", body, &received)
+	if err != nil && problemOf(err).status == 400 && isCutOff {
+		older, rejected := *current, *current.Rejected
+		older.Rejected, rejected.CutOff = &rejected, false
+		return r.send(ctx, &older)
+	}
 	hasNewFields := current.Readiness != nil || current.Job
 	if err != nil && problemOf(err).status == 400 && hasNewFields {
 		// Nodes up to 0.4.0 refuse these fields. The next report can reach a newer node.

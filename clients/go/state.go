@@ -1,6 +1,6 @@
 package changewell
 
-// The transitions of a replica. Only the follower's goroutine replaces the snapshot, held and refusal.
+// The transitions of a replica. Only the follower's goroutine replaces held and refusal.
 
 import (
 	"cmp"
@@ -18,6 +18,9 @@ type heldState struct {
 
 // advance handles a state that a node has confirmed.
 func (r *Replica) advance(next progress) {
+	r.stepMu.Lock()
+	defer r.stepMu.Unlock()
+	r.locked(func() { next = r.lease.renew(next) })
 	current, offered, refusal := r.Snapshot(), next.trial, r.refusal
 	if refusal != nil && refusal.Trial == offered.id && refusal.Revision <= next.snapshot.revision {
 		offered = current.trial
@@ -106,6 +109,7 @@ func (r *Replica) hold(next progress, reason error, rejected, refusal *rejection
 // disconnect forgets a rejected state, because the next connection starts from the accepted one.
 func (r *Replica) disconnect(problem *Error) {
 	r.update(func() {
+		r.lease.loseContact()
 		if r.options.ClearOnForbidden && problem.isDenial() && problem.status == 403 {
 			r.clear()
 		}
@@ -166,6 +170,9 @@ func (r *Replica) nextReport() *report {
 	}
 	if r.refusal != nil && (result.Rejected == nil || result.Rejected.Revision < r.refusal.Revision) {
 		result.Rejected = r.refusal
+	}
+	if left := r.lease.rejection; left != nil && (result.Rejected == nil || result.Rejected.Revision <= left.Revision) {
+		result.Rejected = left
 	}
 	if r.held != nil {
 		result.Rejected, result.tenantID = r.held.rejection, r.held.tenantID
