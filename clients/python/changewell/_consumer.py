@@ -123,6 +123,9 @@ class ConsumerState:
             applied = min(applied, self.loops.failure.applied)
         if not self._options.manual:
             self.loops.hold(applied)
+        # A trial can end or return at the same revision. The earlier confirmation was about other values.
+        if revision == before:
+            self._confirmed = max(0, min(self._confirmed, revision - 1))
         # After a restore, earlier revisions belong to another history.
         if revision < self._step:
             self._confirmed = 0

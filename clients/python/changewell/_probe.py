@@ -68,6 +68,7 @@ class Probe:
         while not self._state.left.wait(_CLOCK_SECONDS):
             with self._updating() as readiness:
                 readiness.check_time()
+            self._state.check_lease(is_unready=readiness.state == "unready")
 
     def _applied(self) -> int:
         return self._state.consumer.applied(self._state.snapshot.revision)

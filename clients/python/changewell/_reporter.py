@@ -99,12 +99,17 @@ class Reporter:
         return tenant_id == report.tenant_id and is_same_caller and stream.report(report.body)
 
     def _send(self, report: Report) -> bool:
+        # Nodes of 0.5.0 refuse this field, and only a request shows which report they refuse.
+        rejected = dict(report.body.get("rejected", {}))
+        is_cut_off = rejected.pop("cutOff", False)
         try:
-            if not self._send_on_socket(report):
+            if is_cut_off or not self._send_on_socket(report):
                 path = f"/tenants/{report.tenant_id}/consumers"
                 self._reschedule(self._client.call(path, report.body, "reporter"))
         except Exception as error:
             problem = problem_of(error)
+            if problem.status == 400 and is_cut_off:
+                return self._send(Report(report.tenant_id, report.body | {"rejected": rejected}))
             # Nodes up to 0.4.0 refuse these fields. The next report can reach a newer node.
             older = {name: value for name, value in report.body.items() if name not in ("readiness", "job")}
             if problem.status == 400 and older != report.body:

@@ -13,7 +13,8 @@ from ._problem_log import ProblemLog
 from ._sealed import Decrypt
 from ._snapshot import Snapshot, Trial, Value
 from ._threads import Event, Notifier, RLock
-from ._trial import moved_to, with_fallbacks, with_trial
+from ._trial import TrialHistory, moved_to, with_fallbacks, with_trial, without_trial
+from ._trial_lease import TrialLease
 
 StateName = Literal["starting", "current", "stale", "gone", "closed"]
 
@@ -48,7 +49,7 @@ class Held(NamedTuple):
 class State:
     """The data that the threads of a replica share.
 
-    Only the follower replaces `snapshot`, `held` and `_refusal`.
+    Only the follower replaces `snapshot`, `held` and `_refusal`, except in `check_lease`.
     """
 
     tenant: str
@@ -65,6 +66,7 @@ class State:
         self.problem: ChangewellError | None = None
         self.held: Held | None = None
         self._refusal: Rejection | None = None  # The node still sends a trial that `validate` has rejected.
+        self._lease = TrialLease()
         self.last_report: Report | None = None
         self.have_all_urls_failed = False
         # The copy is from a node without a leader, so only a node with one can confirm it.
@@ -74,6 +76,7 @@ class State:
 
     def create_locks(self) -> None:
         self.lock = RLock()
+        self._leaving = RLock()  # Keeps the follower waiting while the replica leaves a trial.
         self._changed = Notifier()
         self.closed = Event()
         self.left = Event()  # The reporter sends `last_report` and ends.
@@ -111,6 +114,8 @@ class State:
 
     def advance(self, progress: Progress, no_leader: ChangewellError | None = None) -> None:
         """Handle a state that a node has confirmed, or a first copy from a node without a leader."""
+        with self._leaving, self.lock:
+            progress = self._lease.renew(progress)
         current, committed, offered = self.snapshot, progress.snapshot, progress.trial
         refusal = self._refusal
         if refusal is not None and refusal.trial == offered.id and refusal.revision <= committed.revision:
@@ -141,6 +146,23 @@ class State:
             self.report_now.set()
         if progress.is_first or (progress.has_write and not is_early):
             self.report_due.set()
+
+    def check_lease(self, *, is_unready: bool) -> None:
+        """Return to the committed values if the program is unready and reaches no node."""
+        lease = self._lease
+        with self._leaving:
+            with self.lock:
+                tried = self.snapshot
+                if lease.is_recovering() and lease.check_recovery(self.consumer.report(tried.revision)):
+                    self.report_due.set()
+                is_due = is_unready and tried._trial.id is not None and lease.expire()
+            if not is_due or self._reason_against(without_trial(tried)) is not None:
+                return
+            log.warning("replica of %s leaves a trial: it is not ready and no node responds", self.tenant)
+            with self.lock:
+                lease.leave(tried, self.consumer.report(tried.revision))
+                self.consumer.trials = TrialHistory()  # No report may confirm this trial any longer.
+            self._publish(without_trial(tried), self.name, self.problem, refusal=self._refusal)
 
     def note_outage(self) -> None:
         with self._update():
@@ -178,11 +200,14 @@ class State:
         """Forget a rejected state, because the next connection starts from the accepted one."""
         must_clear = is_gone or (self.clear_on_forbidden and is_denial(problem) and problem.status == 403)
         name = "gone" if is_gone else self._name_with_problem()
-        if must_clear:
-            self._publish(Snapshot(), name, problem)
-            self.save_due.set()
-        else:
-            self._publish(self.snapshot, name, problem, refusal=self._refusal)
+        with self._leaving:
+            with self.lock:
+                self._lease.lose_contact()
+            if must_clear:
+                self._publish(Snapshot(), name, problem)
+                self.save_due.set()
+            else:
+                self._publish(self.snapshot, name, problem, refusal=self._refusal)
 
     def leave(self, *, has_failed: bool = False, is_crash: bool = False) -> None:
         """End the reports. A crash sends no goodbye, so that nodes see a lost process."""
@@ -210,6 +235,9 @@ class State:
             refusal = self._refusal
             if refusal and ("rejected" not in body or body["rejected"]["revision"] < refusal.revision):
                 body["rejected"] = refusal.as_json()
+            left = self._lease.rejected
+            if left and body.get("rejected", left)["revision"] <= left["revision"]:
+                body["rejected"] = left
             if self.held is None:
                 return Report(self.snapshot._origin.tenant_id, body) if self.name == "current" else None
             if self.held.is_reload:
