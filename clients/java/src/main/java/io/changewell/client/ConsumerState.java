@@ -22,6 +22,7 @@ final class ConsumerState {
     static final int NAME_LENGTH_MAX = 128;
     static final int COLLECTIONS_MAX = 32;
     private static final int REASON_LENGTH_MAX = 1000;
+    private static final String CUT_OFF_MEMBER = ",\"cutOff\":true";
 
     /** Tells the node whether the consumer has ended. */
     enum Ending {
@@ -35,7 +36,18 @@ final class ConsumerState {
     }
 
     /** @param forOlderNodes lacks the members that nodes up to 0.4.0 refuse */
-    record Report(String json, String forOlderNodes) {}
+    record Report(String json, String forOlderNodes) {
+        /** Strings cannot contain this member, because their quotes are escaped. */
+        boolean isCutOff() {
+            return json.contains(CUT_OFF_MEMBER);
+        }
+
+        Report withoutCutOff() {
+            return new Report(json.replace(CUT_OFF_MEMBER, ""), forOlderNodes.replace(CUT_OFF_MEMBER, ""));
+        }
+    }
+
+    private record Failure(long revision, String reason) {}
 
     /** The lookup can block, so a replica without rings starts it only after it has read the copy on disk. */
     static final class Host {
@@ -85,6 +97,8 @@ final class ConsumerState {
     private final ProbedRevision probed = new ProbedRevision();
     /** Null without a probe. */
     private Readiness readiness;
+    /** Null unless a trial that the replica has left has proved to be the cause. */
+    volatile TrialLease.Rejected leftTrial;
 
     ConsumerState(ReplicaBuilder options) {
         name = options.consumerName != null ? options.consumerName : programName();
@@ -134,6 +148,22 @@ final class ConsumerState {
             confirmed = Math.max(0, Math.min(confirmed, copy.revision - 1));
         }
         trials.add(copy.revision, copy.trial.id);
+    }
+
+    /** Must be called before the step to the committed values. No report confirms the trial afterwards. */
+    synchronized void leaveTrial(Copy tried) {
+        // The step ends a rejection by the program itself, which no node may have received.
+        Failure own = ownFailure();
+        if (own != null && tried.trial.id.equals(trials.idAt(own.revision))) {
+            leftTrial = new TrialLease.Rejected(tried.revision, tried.trial.id, own.reason, false);
+        }
+        trials.clear();
+        // With this mark, `addTrial` sees the end of the trial, and asks for a new confirmation.
+        trials.add(tried.revision, tried.trial.id);
+    }
+
+    synchronized boolean hasPassedWith(long revision) {
+        return probed.limit(applied(revision)) >= revision;
     }
 
     /** Returns false if steps do not affect the report. */
@@ -298,20 +328,30 @@ final class ConsumerState {
     private String revisionMembers(long copyRevision, Rejection rejection, Rejection trialRejection) {
         long applied = applied(rejection == null ? copyRevision : rejection.acceptedRevision());
         if (readiness != null) applied = probed.limit(applied);
+        String members = ",\"revision\":" + applied + trialMember(trials.idAt(applied));
+        if (rejection != null) return members + rejectedMember(rejection);
+        // A report has room for one rejection, so the newer one wins.
+        Failure own = ownFailure();
+        long failedAt = own == null ? -1 : own.revision;
+        TrialLease.Rejected left = leftTrial;
+        if (left != null && left.revision() >= failedAt) {
+            return members + rejectedMember(left.revision(), left.trialId(), left.reason(), left.isCutOff());
+        }
+        if (trialRejection != null && trialRejection.copy().revision > failedAt) {
+            return members + rejectedMember(trialRejection);
+        }
+        return own == null ? members : members + rejectedMember(failedAt, trials.idAt(failedAt), own.reason, false);
+    }
+
+    /** Returns the rejection by the program, or else the newest failure of a listener, or null. */
+    private Failure ownFailure() {
+        if (reason != null) return new Failure(rejected, reason);
         Listener.Failure failure = null;
         for (Listener listener : listeners.values()) {
             if (listener.failure == null) continue;
             if (failure == null || listener.failure.revision() > failure.revision()) failure = listener.failure;
         }
-        String members = ",\"revision\":" + applied + trialMember(trials.idAt(applied));
-        if (rejection != null) return members + rejectedMember(rejection);
-        // A report has room for one rejection, so the newer one wins.
-        long failedAt = reason != null ? rejected : failure != null ? failure.revision() : -1;
-        if (trialRejection != null && trialRejection.copy().revision > failedAt) {
-            return members + rejectedMember(trialRejection);
-        }
-        String why = reason != null ? reason : failure != null ? failure.reason() : null;
-        return why == null ? members : members + rejectedMember(failedAt, trials.idAt(failedAt), why);
+        return failure == null ? null : new Failure(failure.revision(), failure.reason());
     }
 
     private static String trialMember(String trialId) {
@@ -319,11 +359,12 @@ final class ConsumerState {
     }
 
     private static String rejectedMember(Rejection rejection) {
-        return rejectedMember(rejection.copy().revision, rejection.copy().trial.id, rejection.reason());
+        return rejectedMember(rejection.copy().revision, rejection.copy().trial.id, rejection.reason(), false);
     }
 
-    private static String rejectedMember(long revision, String trialId, String why) {
-        return ",\"rejected\":{\"revision\":" + revision + trialMember(trialId) + reasonMember(why) + "}";
+    private static String rejectedMember(long revision, String trialId, String why, boolean isCutOff) {
+        return ",\"rejected\":{\"revision\":" + revision + trialMember(trialId) + reasonMember(why)
+            + (isCutOff ? CUT_OFF_MEMBER : "") + "}";
     }
 
     static String reasonMember(String why) {

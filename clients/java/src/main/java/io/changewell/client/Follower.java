@@ -130,6 +130,7 @@ final class Follower implements Runnable {
         if (mustClear) live.clear(Status.State.STALE, problem);
         if (RELOAD_CODES.contains(problem.code())) reloadCode = problem.code();
         live.fail(problem);
+        live.lease.loseContact();
     }
 
     /** Follows the changes until the connection fails, which always ends with an exception. */
@@ -174,13 +175,14 @@ final class Follower implements Runnable {
         http.nodes.setCluster(copy.identity.clusterId());
         live.noLeader = null;
         reporter.hold(SOCKET_MAX);
-        if (isReload || !live.hasAccepted(copy, loaded.trial)) offer(copy, loaded.trial);
-        else live.publish(old.at(copy.revision), false);
+        Trial allowed = live.lease.renew(copy.revision, loaded.trial);
+        if (isReload || !live.hasAccepted(copy, allowed)) offer(copy, allowed);
+        else live.publish(live.view().copy.at(copy.revision), false);
         reloadCode = null;
         hasConnected = true;
         isConfirmed = true;
         String path = "/changes?tenant=" + id + "&since=";
-        publishSteps(openStream(node, path, loaded), path, loaded);
+        publishSteps(openStream(node, path, loaded), path, loaded, allowed);
     }
 
     /** Opens the stream on the connection of the catch-up, and starts the reports. */
@@ -247,8 +249,12 @@ final class Follower implements Runnable {
         }
     }
 
-    /** Publishes each step until the connection ends, and closes the stream. */
-    private void publishSteps(Lines stream, String path, State start) throws InterruptedException {
+    /**
+     * Publishes each step until the connection ends, and closes the stream.
+     *
+     * @param allowed the trial of the start, unless the replica has left it
+     */
+    private void publishSteps(Lines stream, String path, State start, Trial allowed) throws InterruptedException {
         Copy copy = start.committed;
         Trial offered = start.trial;
         // Each stream starts without a trial.
@@ -274,7 +280,10 @@ final class Follower implements Runnable {
                 backoff.reset();
                 boolean wasRejected = live.rejection != null;
                 Rejection trialRejection = live.trialRejection;
-                if (!edits.isEmpty() || hasNewTrial) offer(copy, trial);
+                Trial allowedBefore = allowed;
+                allowed = live.lease.renew(copy.revision, trial);
+                hasNewTrial |= !allowed.equals(allowedBefore);
+                if (!edits.isEmpty() || hasNewTrial) offer(copy, allowed);
                 else if (live.rejection == null) live.publish(live.view().copy.at(copy.revision), false);
                 offered = trial;
                 edits.clear();

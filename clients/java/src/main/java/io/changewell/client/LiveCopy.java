@@ -30,6 +30,7 @@ final class LiveCopy {
     volatile Runnable onApplied = () -> {};
     /** The revisions that someone waits for. */
     private final SortedMap<Long, CompletableFuture<Void>> awaited = new TreeMap<>();
+    final TrialLease lease = new TrialLease(this);
     final NewestView newest = new NewestView();
     private volatile Status status = new Status(Status.State.STARTING, 0, null, null, null);
     final ProblemLog log;
@@ -139,6 +140,18 @@ final class LiveCopy {
         } catch (Exception | Error error) {
             return new Rejection(copy, acceptedRevision, error);
         }
+    }
+
+    /** Returns to the committed values without a node. Returns false if the copy stays as it is. */
+    boolean leaveTrial(Copy tried) {
+        if (validator != null && ask(validator, tried.committed, tried.revision) != null) return false;
+        synchronized (this) {
+            if (isClosed() || view().copy != tried) return false;
+            consumer.leaveTrial(tried);
+            replace(tried.committed, false);
+        }
+        log.noteLeftTrial();
+        return true;
     }
 
     /** Keeps the visible copy, and shows the rejection in the status. */

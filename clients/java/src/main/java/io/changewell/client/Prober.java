@@ -98,10 +98,15 @@ final class Prober {
     }
 
     /** @param failure null after a pass */
-    private synchronized void record(String failure, boolean isAfterChange) {
+    private void record(String failure, boolean isAfterChange) {
         boolean hasPassed = failure == null;
-        update(hasPassed ? Readiness.READY : readiness.afterFailure(failure, isAfterChange), hasPassed);
-        if (isAfterChange) reporter.request();
+        Readiness.State state;
+        synchronized (this) {
+            update(hasPassed ? Readiness.READY : readiness.afterFailure(failure, isAfterChange), hasPassed);
+            state = readiness.state();
+        }
+        // Without the lock, because the validator can be slow.
+        if (live.lease.check(state) || isAfterChange) reporter.request();
     }
 
     private synchronized void startTimeout() {

@@ -62,6 +62,10 @@ final class ProblemLog {
             + "If the nodes were replaced, update the URLs before the next start.");
     }
 
+    void noteLeftTrial() {
+        warn(subject + " leaves a trial, because the program is not ready and no node responds.");
+    }
+
     /** Logs an outage at once, because a short program can end before the timer. */
     synchronized void flush() {
         if (outage != null && status.problem() != null) logOutage(outage);

@@ -205,6 +205,8 @@ final class Reporter {
 
     /** Returns false if the report needs a request. */
     private boolean sendOnSocket(String tenantId, Report report, Ending ending) throws InterruptedException {
+        // Nodes of 0.5.0 refuse this member, and only a request shows which report they refuse.
+        if (report.isCutOff()) return false;
         Outlet to = outlet;
         if (to == null || !to.tenantId.equals(tenantId)) return false;
         // With a new token, the consumer stays listed when the token of its stream is revoked.
@@ -217,6 +219,7 @@ final class Reporter {
         try {
             return post(path, report.json());
         } catch (ChangewellException problem) {
+            if (problem.status() == 400 && report.isCutOff()) return postWithFallback(path, report.withoutCutOff());
             if (problem.status() != 400 || report.json().equals(report.forOlderNodes())) throw problem;
             return post(path, report.forOlderNodes());
         }

@@ -18,6 +18,10 @@ final class TrialHistory {
         return entry == null ? null : entry.getValue();
     }
 
+    void clear() {
+        ids.clear();
+    }
+
     /** @param id null if the state has no trial */
     void add(long revision, String id) {
         // After a restore, later revisions belong to another history.
