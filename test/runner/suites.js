@@ -138,12 +138,12 @@ const long = {
 const overflow = {
   'clients/contract': [
     'files', 'learnt-addresses', 'moves', 'no-leader', 'processes', 'random.property', 'replaced-nodes', 'responses',
-    'rolling-restart', 'urls',
+    'rolling-restart', 'trial-leases', 'urls',
   ],
   'test/auth/jwt': ['long-commands'],
   'test/backup': ['interruptions'],
   'test/cluster': ['disks', 'fault-tolerance', 'history-limits', 'many-readers', 'restart', 'second-cluster'],
-  'test/delivery': ['churn'],
+  'test/delivery': ['churn', 'cut-off'],
   'test/delivery/weather': ['percentages', 'weather', 'workloads'],
   'test/discovery': ['joining'],
   'test/expiry': ['faults'],
