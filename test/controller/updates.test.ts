@@ -94,7 +94,7 @@ t.test('offers no spare for a Deployment whose new pods fail anyway, unless a tr
   t.strictSame(roles(), ['workload'], 'an update that has timed out')
   scene.web.status.conditions = []
   scene.committed = { JAVA_OPTS: '-Xmx1g' }
-  t.strictSame(roles(), ['workload'], 'stored values that cannot be written')
+  t.strictSame(roles(), ['spare', 'workload'], 'stored values that cannot be written')
 })
 
 t.test('finishes a change after a crash between the ConfigMap and the template', async (t) => {

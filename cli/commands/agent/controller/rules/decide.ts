@@ -192,8 +192,7 @@ function planSpare ({ workload, sources, consumer }: Binding, facts: Facts, plan
     collectionOf(source, tried)?.digest !== collectionOf(source, committed)?.digest))
   const isOpening = feed !== undefined && committed === undefined
   // Any trial would fail, and hold up a shared default for all other services.
-  const isBroken = workload.isBroken || sources.some(({ delivery }) => delivery?.fault)
-  if (isBroken && !isTrying && !isOpening) return []
+  if (workload.isBroken && !isTrying && !isOpening) return []
 
   plan.consumers.push(spare)
   const { object } = workload
@@ -208,7 +207,8 @@ function planSpare ({ workload, sources, consumer }: Binding, facts: Facts, plan
     return []
   }
 
-  const values = new Map(sources.map((source) => [source, collectionOf(source, tried)]))
+  const values = new Map(sources.map((source) => (
+    [source, { committed: collectionOf(source, committed), tried: collectionOf(source, tried) }])))
   const { report, action, needs } = stepOf({ workload, podName, values }, facts)
   spare.report = report
   if (action !== undefined) plan.actions.push(action)

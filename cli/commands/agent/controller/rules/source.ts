@@ -29,6 +29,15 @@ export interface Progress {
 /** The newest values of a source, and the next step towards them. */
 export type Delivery = Progress & { collection: Collection | undefined }
 
+/** The collection of a source without and with a trial. Undefined if it does not exist. */
+export interface Change {
+  committed: Collection | undefined
+  tried: Collection | undefined
+}
+
+/** The limit of Kubernetes for a ConfigMap or a Secret. */
+const dataBytesMax = 1024 * 1024
+
 /** These field managers have no manifest, so they never write a key again. */
 const formerManagers = ['kubectl-create', 'before-first-apply']
 
@@ -101,28 +110,55 @@ export class Source {
     return new Map([...foreign, ...this.dataOf(collection)])
   }
 
-  /** Says why no pod may get these values. */
-  faultOf (collection: Collection | undefined): string | undefined {
+  /** Returns all reasons why no pod may get these values. */
+  faultsOf (collection: Collection | undefined): string[] {
     if (collection === undefined) {
-      return `the collection ${this.origin} does not exist, so ${this.label} stays as it is`
+      return [`the collection ${this.origin} does not exist, so ${this.label} stays as it is. ` +
+        'Create the collection, or correct the annotation.']
     }
-    if (this.object.immutable === true) return `${this.label} is immutable. Use a mutable one.`
+    const faults: string[] = []
+    if (this.object.immutable) faults.push(`${this.label} is immutable. Use a mutable one.`)
     const data = this.dataOf(collection)
     for (const key of data.keys()) {
       const fault = this.#faultOfValue(key, collection.values.get(key)!)
-      if (fault !== undefined) return `the key ${JSON.stringify(key)} ${fault}`
+      if (fault !== undefined) faults.push(`the key ${JSON.stringify(key)} ${fault}`)
     }
-    const removed = this.#changedKeysOf(data).filter((key) => !data.has(key))
-    const sealed = removed.find((key) => collection.values.has(key))
-    if (sealed !== undefined && !this.hasSecret) {
-      return `${this.label} would lose the sealed key ${JSON.stringify(sealed)}. ${secretAdvice}`
+    for (const key of this.#changedKeysOf(data).filter((key) => !data.has(key))) {
+      const name = JSON.stringify(key)
+      if (collection.values.has(key) && !this.hasSecret) {
+        faults.push(`${this.label} would lose the sealed key ${name}. ${secretAdvice}`)
+      }
+      const reader = this.readers.find(({ requiredKeys }) => requiredKeys.includes(key))
+      if (reader === undefined) continue
+      faults.push(`the pods of ${reader.label} cannot start without the key ${name}`)
     }
-    for (const { label, requiredKeys } of this.readers) {
-      const missed = removed.find((key) => requiredKeys.includes(key))
-      if (missed === undefined) continue
-      return `the pods of ${label} cannot start without the key ${JSON.stringify(missed)}`
-    }
-    return undefined
+    return faults
+  }
+
+  /** Returns a fault that only the values of a trial have. */
+  newFaultOf ({ committed, tried }: Change): string | undefined {
+    const known = new Set(this.faultsOf(committed))
+    return this.faultsOf(tried).find((fault) => !known.has(fault))
+  }
+
+  /** Says why the committed values cannot be written, unless the trial may repair this. */
+  lastingFaultOf ({ committed, tried }: Change, facts: Facts): string | undefined {
+    const known = new Set(this.faultsOf(committed))
+    const lasting = this.faultsOf(tried).find((fault) => known.has(fault))
+    if (lasting !== undefined || committed === undefined || tried === undefined) return lasting
+
+    const [before, after] = [this.dataOf(committed), this.dataOf(tried)]
+    const unwritten = this.#changedKeysOf(before)
+    const stillUnwritten = unwritten.filter((key) => after.get(key) !== this.#data.get(key))
+    const conflict = this.conflictOf(stillUnwritten)
+    if (conflict !== undefined) return conflict
+
+    // Any key of a failed write can be its cause, and any key at all can make it too large.
+    const { action, fault, obstacle } = this.progressTo(committed, facts)
+    if (action === undefined) return undefined
+    const isTooLarge = Buffer.byteLength([...before.values()].join('')) > dataBytesMax
+    const mayRepair = isTooLarge || unwritten.some((key) => after.get(key) !== before.get(key))
+    return mayRepair ? undefined : fault ?? obstacle
   }
 
   /** Says which of the keys another program declares. It would write its own values again. */
@@ -145,7 +181,7 @@ export class Source {
   }
 
   progressTo (collection: Collection | undefined, facts: Facts): Progress {
-    const fault = this.faultOf(collection)
+    const [fault] = this.faultsOf(collection)
     if (fault !== undefined) return { fault }
     const data = this.dataOf(collection!)
     const claim = this.#claimOf(data)

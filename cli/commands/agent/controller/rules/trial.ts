@@ -2,7 +2,7 @@
 import type { V1ObjectMeta } from '@kubernetes/client-node'
 import { ageOf, healthOf, isGone, isTerminating } from './health.ts'
 import { referencesIn } from './references.ts'
-import { progressOf, saltedHashOf, type Source } from './source.ts'
+import { progressOf, saltedHashOf, type Change, type Source } from './source.ts'
 import {
   deletionOf, digestOf, idOf, marks, type Action, type Collection, type Facts, type Pod,
   type Report,
@@ -13,8 +13,8 @@ export interface Trial {
   workload: Workload
   /** The name of the extra pod. It is fixed, so there is never a second one. */
   podName: string
-  /** The sources of one tenant, each with the values of the trial. */
-  values: Map<Source, Collection | undefined>
+  /** The sources of one tenant, each with its values. */
+  values: Map<Source, Change>
 }
 
 export interface TrialStep {
@@ -28,18 +28,25 @@ export interface TrialStep {
 const replaceMs = 30_000
 
 export function stepOf (trial: Trial, facts: Facts): TrialStep {
-  const fault = firstOf(trial, (source, collection) => source.faultOf(collection))
+  const fault = firstOf(trial, (source, change) => source.newFaultOf(change))
   if (fault !== undefined) return { report: rejecting(fault), needs: [] }
+  // Stored values would reach the pods only after the repair, when no rollout watches them.
+  const lasting = firstOf(trial, (source, change) => source.lastingFaultOf(change, facts))
+  if (lasting !== undefined) return { report: blocked(lasting), needs: [] }
 
-  const copies = new Map([...trial.values].map(([source, collection]) => (
-    [source.label, copyOf(trial, source, collection!)])))
+  const copies = new Map([...trial.values].map(([source, { tried }]) => (
+    [source.label, copyOf(trial, source, tried!)])))
   const needs = [trial.podName, ...[...copies.values()].map(({ name }) => name)]
   const missing = [...copies.values()].find(({ kind, name }) => (
     !facts.objects.data.some((each) => each.kind === kind && each.metadata.name === name)))
   if (missing === undefined) return { ...stepOfPod(trial, podOf(trial, copies), facts), needs }
 
   const { action, fault: refusal, obstacle } = progressOf(missing, facts)
-  if (refusal !== undefined) return { report: rejecting(refusal), action, needs }
+  if (refusal !== undefined) {
+    // The trial is the cause only if Kubernetes has accepted the committed values.
+    const isNew = [...trial.values.keys()].every(({ isDelivered }) => isDelivered)
+    return { report: isNew ? rejecting(refusal) : blocked(refusal), action, needs }
+  }
   return { report: obstacle === undefined ? creating : blocked(obstacle), action, needs }
 }
 
@@ -72,7 +79,7 @@ function reportOf (trial: Trial, pod: Pod): Report {
   if (state === 'starting') return starting(reason)
   if (state === 'ready') {
     // This check comes last, so that a team sees a bad value before it has changed its manifest.
-    const conflict = firstOf(trial, (source, collection) => source.conflictWith(collection!))
+    const conflict = firstOf(trial, (source, { tried }) => source.conflictWith(tried!))
     return conflict === undefined ? { ...ready, confirms: true } : rejecting(conflict)
   }
   const { disturbance } = trial.workload
@@ -81,9 +88,9 @@ function reportOf (trial: Trial, pod: Pod): Report {
 }
 
 function firstOf (
-  { values }: Trial, problemOf: (source: Source, values?: Collection) => string | undefined
+  { values }: Trial, problemOf: (source: Source, change: Change) => string | undefined
 ): string | undefined {
-  return [...values].map(([source, collection]) => problemOf(source, collection)).find(Boolean)
+  return [...values].map(([source, change]) => problemOf(source, change)).find(Boolean)
 }
 
 /** A copy has none of the metadata of its source, so no tool takes it for a part of a release. */
