@@ -175,3 +175,12 @@ t.test('rejects the sealing of a key that no Secret would get', async (t) => {
   t.equal(scene.report('workload').rejection, undefined)
   t.strictSame(scene.source.data, {})
 })
+
+t.test('names the collections whose sealed values a workload does not get', async (t) => {
+  const scene = Scene.managed()
+  scene.addSource({}, 'kubectl-create', 'Secret')
+  scene.addWorkload('api').spec.template.spec.containers[0].envFrom.push({ secretRef: { name: 'env' } })
+  t.strictSame(scene.settle().consumers.map(({ name, role, keepsSealed }) => [name, role, keepsSealed]), [
+    ['web', 'spare', ['env']], ['web', 'workload', ['env']], ['api', 'spare', []], ['api', 'workload', []],
+  ])
+})

@@ -84,10 +84,15 @@ export class Loop {
     const wanted = new Map(consumers.map((consumer) => [consumer.id, consumer]))
     for (const [id, subscription] of this.#subscriptions) {
       if (this.#leaving.has(subscription)) continue
-      const { collections, report } = wanted.get(id) ?? {}
-      const isWanted = isDeepStrictEqual(collections, subscription.consumer.collections)
-      if (!isWanted) void this.#unsubscribe(subscription)
-      else if (report !== undefined) subscription.report(report)
+      const consumer = wanted.get(id)
+      if (consumer === undefined) {
+        void this.#unsubscribe(subscription)
+      } else if (isDeepStrictEqual(consumer.collections, subscription.consumer.collections)) {
+        subscription.reportKeepsSealed(consumer.keepsSealed)
+        if (consumer.report !== undefined) subscription.report(consumer.report)
+      } else {
+        void this.#unsubscribe(subscription)
+      }
     }
     for (const { report, ...consumer } of consumers) {
       if (!this.#subscriptions.has(consumer.id)) this.#subscribe(consumer, 0)

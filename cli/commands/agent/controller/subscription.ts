@@ -79,6 +79,12 @@ export class Subscription {
     return { ...this.#snapshot!, revision, isCurrent, problem: outage }
   }
 
+  /** See `Consumer.keepsSealed`. */
+  reportKeepsSealed (collections: string[] = []): void {
+    this.consumer.keepsSealed = collections
+    this.#replica?.reportKeepsSealed(collections)
+  }
+
   /** The report is about the values of the last `read`. */
   report (report: Report): void {
     const replica = this.#replica
@@ -148,6 +154,7 @@ export class Subscription {
       onChange()
     }
     this.#replica = replica
+    this.reportKeepsSealed(this.consumer.keepsSealed)
     this.#stepRevision = replica.status.revision
     // After a restore, a later revision belongs to another history.
     if (this.confirmed <= this.#stepRevision) replica.confirm(this.confirmed)

@@ -113,6 +113,9 @@ function bindingsOf (workloads: Workload[], sources: Source[], { namespace }: Fa
     const { object } = workload
     for (const own of workload.sourcesByTenant) {
       const consumer = consumerOf(object, object.metadata.name, own)
+      const secrets = own.filter((source) => source.object.kind === 'Secret')
+      consumer.keepsSealed = consumer.collections.filter((name) => (
+        !secrets.some(({ target }) => target!.collection === name)))
       bindings.push({ workload, sources: own, consumer })
     }
   }

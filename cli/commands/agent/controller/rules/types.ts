@@ -107,6 +107,8 @@ export interface Consumer {
   collections: string[]
   name: string
   instance: string
+  /** The collections whose sealed values no Secret brings to the pods of a workload. */
+  keepsSealed?: string[]
   /** Absent if the last report still holds. */
   report?: Report | undefined
 }
