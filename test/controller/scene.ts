@@ -99,6 +99,7 @@ export class Scene {
     const owner = kind === 'Deployment' ? { kind: 'ReplicaSet', name: `${name}-5d9c` } : { kind, name }
     this.remove(this.find('Pod', `${name}-${at}`))
     const metadata = { ...structuredClone(spec.template.metadata), name: `${name}-${at}`, ownerReferences: [{ ...owner, controller: true }] }
+    if (kind === 'Deployment') metadata.labels = { ...metadata.labels, 'pod-template-hash': '5d9c' }
     return this.add({ kind: 'Pod', metadata, status })
   }
 

@@ -150,7 +150,7 @@ t.test('updates the template of a workload that is paused or empty, and waits fo
   for (const [spec, kind] of cases) {
     const scene = changed(spec, kind)
     t.type(hashesOf(scene.web), 'string')
-    matches(t, scene.plan().consumers, [{ name: 'configmap/env', role: 'job' }])
+    matches(t, scene.plan().consumers, [{ name: 'configmap/env', role: 'job' }, { name: `${scene.web.kind.toLowerCase()}/web`, role: 'job' }])
   }
 })
 

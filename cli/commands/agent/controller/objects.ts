@@ -2,6 +2,7 @@
 import type { CoreV1Event, V1PersistentVolumeClaim } from '@kubernetes/client-node'
 import type { Api } from './kubernetes/api.ts'
 import { Mirror, type MirrorOptions } from './kubernetes/mirror.ts'
+import { referencesIn } from './rules/references.ts'
 import {
   marks, type DataObject, type Objects, type Pod, type WorkloadObject,
 } from './rules/types.ts'
@@ -49,9 +50,10 @@ function trimWorkload (object: WorkloadObject): WorkloadObject {
   return object
 }
 
-function trimPod ({ kind, metadata, status }: Pod): Pod {
+function trimPod ({ kind, metadata, spec, status }: Pod): Pod {
   delete metadata.managedFields
-  return { kind, metadata, status: status! }
+  const reads = [...new Set(referencesIn(spec!).map(({ label }) => label))]
+  return { kind, metadata, status: status!, reads }
 }
 
 function trimClaim ({ metadata, spec }: V1PersistentVolumeClaim): V1PersistentVolumeClaim {

@@ -4,22 +4,17 @@
  */
 import { shortList } from '../../../../../lib/amounts.ts'
 import { groupBy } from '../../../../../lib/group-by.ts'
+import { bindingsOf, type Binding } from './bindings.ts'
 import { cleanupOf, trialObjectsOf } from './cleanup.ts'
+import { ownerOf } from './owners.ts'
 import { referencesIn } from './references.ts'
 import { secretAdvice, Source, type Delivery } from './source.ts'
 import { rejecting, stepOf } from './trial.ts'
 import {
-  digestOf, labelOf, marks, warning, type Collection, type Consumer, type DataObject, type Facts,
-  type Feed, type Plan, type Pod, type Report, type Stored,
+  labelOf, marks, warning, type Collection, type Consumer, type DataObject, type Facts,
+  type Feed, type Plan, type Report,
 } from './types.ts'
 import { blocked, ready, starting, Workload } from './workload.ts'
-
-/** A workload with its sources of one tenant, or a source that no active workload reads. */
-interface Binding {
-  workload?: Workload
-  sources: Source[]
-  consumer: Consumer
-}
 
 export function decide (facts: Facts): Plan {
   const plan: Plan = { consumers: [], actions: [], warnings: [] }
@@ -84,48 +79,6 @@ function workloadsOf (sources: Source[], facts: Facts): Workload[] {
     if (own.length === 0) return []
     return new Workload(object, own, podsByOwner.get(label) ?? [], warnings, facts)
   })
-}
-
-/** Returns the label of the workload of a pod. An extra pod has none. */
-function ownerOf ({ metadata: { ownerReferences, labels } }: Pod): string {
-  const owner = ownerReferences?.find(({ controller }) => controller === true)
-  if (owner === undefined || labels?.[marks.trialOf] !== undefined) return ''
-  if (owner.kind !== 'ReplicaSet') return `${owner.kind.toLowerCase()}/${owner.name}`
-  // A ReplicaSet has the name of its Deployment, and the hash of its template.
-  return `deployment/${owner.name.slice(0, owner.name.lastIndexOf('-'))}`
-}
-
-function bindingsOf (workloads: Workload[], sources: Source[], { namespace }: Facts): Binding[] {
-  function consumerOf (object: Stored, name: string, own: Source[]): Consumer {
-    const { tenant } = own[0]!.target!
-    return {
-      id: digestOf([object.metadata.uid, tenant]),
-      role: 'workload',
-      tenant,
-      collections: [...new Set(own.map(({ target }) => target!.collection))].sort(),
-      name: name.slice(0, 128),
-      instance: `${namespace}/${labelOf(object)}`.slice(0, 128),
-    }
-  }
-
-  const bindings: Binding[] = []
-  for (const workload of workloads.filter(({ isActive }) => isActive)) {
-    const { object } = workload
-    for (const own of workload.sourcesByTenant) {
-      const consumer = consumerOf(object, object.metadata.name, own)
-      const secrets = own.filter((source) => source.object.kind === 'Secret')
-      consumer.keepsSealed = consumer.collections.filter((name) => (
-        !secrets.some(({ target }) => target!.collection === name)))
-      bindings.push({ workload, sources: own, consumer })
-    }
-  }
-  const bound = new Set(bindings.flatMap((binding) => binding.sources))
-  for (const source of sources.filter((each) => !bound.has(each))) {
-    const consumer = consumerOf(source.object, source.label, [source])
-    // No running pod gets the values, so the consumer must not count as one that runs with them.
-    bindings.push({ sources: [source], consumer: { ...consumer, role: 'job' } })
-  }
-  return bindings
 }
 
 /** Each reader of a source has its own replica. A slower one must not take a write back. */

@@ -31,7 +31,8 @@ export interface Stored {
 
 export type DataObject = V1ConfigMap & V1Secret & Stored
 export type WorkloadObject = V1Deployment & V1StatefulSet & V1DaemonSet & Stored
-export type Pod = V1Pod & Stored
+/** `reads` replaces the spec. It has the labels of the ConfigMaps and Secrets in it. */
+export type Pod = V1Pod & Stored & { reads?: string[] }
 
 export interface Objects {
   /** The ConfigMaps and Secrets with one of our annotations, and the copies for extra pods. */
