@@ -19,10 +19,10 @@ const node = await startNode(t)
 const recipient = newRecipient('shop')
 const confirming = { ...ready, confirms: true } as const
 
-function subscribe (t: Test, { tenant }: Fleet, role: 'workload' | 'spare' | 'job', confirmed = 0): Subscription {
+function subscribe (t: Test, { tenant }: Pick<Fleet, 'tenant'>, role: 'workload' | 'spare' | 'job', confirmed = 0, spare?: Subscription): Subscription {
   const consumer = { id: randomUUID(), role, tenant: `${tenant}/web`, collections: ['env'], name: 'web', instance: role }
   const context = { connection: { url: node.url }, keys: [recipient.privateKey], onChange: () => {} }
-  const subscription = new Subscription(consumer, confirmed, context)
+  const subscription = new Subscription(consumer, confirmed, context, spare)
   t.teardown(() => subscription.leave())
   return subscription
 }
@@ -110,6 +110,16 @@ t.test('has no values for a tenant that is deleted or does not exist', async (t)
     const feed = await feedWhen(subscription, ({ isRefused }) => isRefused === true)
     matches(t, feed, { isCurrent: false, committed: undefined, problem: String })
   }
+})
+
+t.test('reports for a workload only after its spare has opened', async (t) => {
+  const fleet = await Fleet.create(t, node)
+  const tenant = `${fleet.tenant}/later`
+  const workload = subscribe(t, fleet, 'workload', 0, subscribe(t, { tenant }, 'spare'))
+  await feedWhen(workload, ({ isRefused }) => isRefused === true)
+  t.strictSame((await node.get(`/tenants/${fleet.tenant}/consumers?descendants=true`)).body.consumers, [])
+  for (const name of [tenant, `${tenant}/web`]) await node.post('/tenants', { name })
+  await t.resolves(untilListed(fleet, (consumer) => consumer.workload))
 })
 
 t.test('says goodbye also if it leaves before its replica is open', async (t) => {

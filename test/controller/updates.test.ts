@@ -97,6 +97,17 @@ t.test('offers no spare for a Deployment whose new pods fail anyway, unless a tr
   t.strictSame(roles(), ['spare', 'workload'], 'stored values that cannot be written')
 })
 
+t.test('reports the recovery of a Deployment only when it has its spare again', async (t) => {
+  const scene = Scene.managed({ ZONE: 'UTC' }, { replicas: 1 })
+  scene.feedOf = ({ role }) => role === 'spare' ? null : {}
+  scene.find('Pod', 'web-0').status = statuses.crashing
+  t.equal(scene.report('workload').readiness.state, 'unready')
+  scene.find('Pod', 'web-0').status = statuses.ready
+  t.equal(scene.report('workload'), undefined)
+  scene.feedOf = () => ({})
+  t.equal(scene.report('workload').readiness.state, 'ready')
+})
+
 t.test('finishes a change after a crash between the ConfigMap and the template', async (t) => {
   const scene = Scene.managed()
   scene.committed = { ZONE: 'CET' }

@@ -6,7 +6,9 @@ import type { Api } from './kubernetes/api.ts'
 import type { Lease } from './kubernetes/lease.ts'
 import { watchObjects } from './objects.ts'
 import { decide } from './rules/decide.ts'
-import type { Consumer, Feed, Objects, Plan } from './rules/types.ts'
+import {
+  isOpening, spareIdOf, type Consumer, type Feed, type Objects, type Plan,
+} from './rules/types.ts'
 import { blocked } from './rules/workload.ts'
 import { Subscription, type SubscriptionContext } from './subscription.ts'
 
@@ -38,9 +40,7 @@ export class Loop {
 
   constructor (options: LoopOptions) {
     this.#options = options
-    for (const { confirmed, ...consumer } of parseNote(options.lease.note)) {
-      this.#subscribe(consumer, confirmed)
-    }
+    this.#subscribe(parseNote(options.lease.note))
     this.#executor = new Executor(options.api, this.#onChange)
     this.#readObjects = watchObjects(options.api, options.hasSecrets, this.#onChange)
   }
@@ -74,19 +74,22 @@ export class Loop {
     const { failures } = this.#executor
     const plan = decide({ namespace, now: Date.now(), objects, feeds, failures })
     this.#executor.execute(plan)
-    this.#updateSubscriptions(plan.consumers)
+    this.#updateSubscriptions(plan.consumers, feeds)
     lease.note = formatNote([...this.#subscriptions.values()])
     if (plan.consumers.every(({ id }) => isAnswered(feeds.get(id)))) this.#options.onReady()
     return isUnderWay(plan)
   }
 
-  #updateSubscriptions (consumers: Consumer[]): void {
+  #updateSubscriptions (consumers: Consumer[], feeds: Map<string, Feed>): void {
+    const opening = consumers.filter(({ id }) => isOpening(feeds.get(id)))
     const wanted = new Map(consumers.map((consumer) => [consumer.id, consumer]))
     for (const [id, subscription] of this.#subscriptions) {
       if (this.#leaving.has(subscription)) continue
       const consumer = wanted.get(id)
       if (consumer === undefined) {
-        void this.#unsubscribe(subscription)
+        // A rollout would miss a program between this goodbye and the report of the successor.
+        const mustStay = opening.some(({ tenant }) => tenant === subscription.consumer.tenant)
+        if (!mustStay) void this.#unsubscribe(subscription)
       } else if (isDeepStrictEqual(consumer.collections, subscription.consumer.collections)) {
         subscription.reportKeepsSealed(consumer.keepsSealed)
         if (consumer.report !== undefined) subscription.report(consumer.report)
@@ -94,14 +97,19 @@ export class Loop {
         void this.#unsubscribe(subscription)
       }
     }
-    for (const { report, ...consumer } of consumers) {
-      if (!this.#subscriptions.has(consumer.id)) this.#subscribe(consumer, 0)
-    }
+    this.#subscribe(consumers.filter(({ id }) => !this.#subscriptions.has(id)))
   }
 
-  #subscribe (consumer: Consumer, confirmed: number): void {
+  #subscribe (consumers: Array<Consumer & { confirmed?: number }>): void {
     const context = { ...this.#options, onChange: this.#onChange }
-    this.#subscriptions.set(consumer.id, new Subscription(consumer, confirmed, context))
+    const rankOf = ({ role }: Consumer): number => role === 'spare' ? 0 : 1
+    const sparesFirst = consumers.toSorted((a, b) => rankOf(a) - rankOf(b))
+    for (const { report, confirmed = 0, ...consumer } of sparesFirst) {
+      const spare = this.#subscriptions.get(spareIdOf(consumer))
+      // The end of the goodbye starts another pass.
+      if (spare !== undefined && this.#leaving.has(spare)) continue
+      this.#subscriptions.set(consumer.id, new Subscription(consumer, confirmed, context, spare))
+    }
   }
 
   async #unsubscribe (subscription: Subscription): Promise<void> {

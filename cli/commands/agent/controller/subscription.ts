@@ -44,6 +44,7 @@ export class Subscription {
   confirmed: number
   readonly #context: SubscriptionContext
   readonly #opening: Promise<void>
+  #awaitedSpare: Subscription | undefined
   #isLeaving = false
   #replica: Replica | undefined
   #openError: ChangewellError | undefined
@@ -52,18 +53,23 @@ export class Subscription {
   #isOutdated = true
   #lastReport = ''
 
-  /** @param confirmed from an earlier controller, or 0 */
-  constructor (consumer: Consumer, confirmed: number, context: SubscriptionContext) {
+  /**
+   * @param confirmed from an earlier controller, or 0
+   * @param spare opens first, because a rollout does not wait for a workload without its spare
+   */
+  constructor (
+    consumer: Consumer, confirmed: number, context: SubscriptionContext, spare?: Subscription
+  ) {
     this.consumer = consumer
     this.confirmed = confirmed
     this.#context = context
-    this.#opening = this.#open()
+    this.#opening = spare === undefined ? this.#open() : this.#openAfter(spare)
   }
 
   async read (): Promise<Feed> {
     const replica = this.#replica
     if (replica === undefined) {
-      const error = this.#openError
+      const error = (this.#awaitedSpare ?? this).#openError
       const isRefused = error !== undefined && isRejection(error)
       return { revision: 0, isCurrent: false, isRefused, problem: error?.message }
     }
@@ -113,6 +119,13 @@ export class Subscription {
       await sleep(retryMs)
       await this.#open()
     }
+  }
+
+  async #openAfter (spare: Subscription): Promise<void> {
+    this.#awaitedSpare = spare
+    await spare.#opening
+    this.#awaitedSpare = undefined
+    await this.#open()
   }
 
   async #open (): Promise<void> {

@@ -11,8 +11,8 @@ import { referencesIn } from './references.ts'
 import { secretAdvice, Source, type Delivery } from './source.ts'
 import { rejecting, stepOf } from './trial.ts'
 import {
-  labelOf, marks, warning, type Collection, type Consumer, type DataObject, type Facts,
-  type Feed, type Plan, type Report,
+  isOpening, labelOf, marks, spareIdOf, warning, type Collection, type Consumer, type DataObject,
+  type Facts, type Feed, type Plan, type Report,
 } from './types.ts'
 import { blocked, ready, starting, Workload } from './workload.ts'
 
@@ -37,7 +37,7 @@ export function decide (facts: Facts): Plan {
   const needed = new Set<string>()
   for (const binding of bindings) {
     for (const name of planSpare(binding, facts, plan)) needed.add(name)
-    const report = reportOf(binding, facts)
+    const report = awaitsSpare(binding, facts) ? undefined : reportOf(binding, facts)
     plan.consumers.push({ ...binding.consumer, report })
     if (report?.readiness.state !== 'unready') continue
     plan.warnings.push(warning(binding.workload!.object, 'Unready', report.readiness.reason!))
@@ -115,6 +115,12 @@ function planSource (source: Source, feed: Feed, facts: Facts, plan: Plan): void
   warn('SealedKeys', `it lacks the sealed keys ${shortList(sealed)}. ${secretAdvice}`)
 }
 
+/** A workload that recovers must not look well before it has its spare again. */
+function awaitsSpare ({ workload, consumer }: Binding, { feeds }: Facts): boolean {
+  if (workload === undefined || !isOpening(feeds.get(spareIdOf(consumer)))) return false
+  return workload.noCanaryCause === undefined && !workload.isBroken
+}
+
 /** Returns undefined while the replica of the consumer differs from the newest one. */
 function reportOf ({ workload, sources, consumer }: Binding, facts: Facts): Report | undefined {
   const committed = facts.feeds.get(consumer.id)?.committed
@@ -140,15 +146,15 @@ function planSpare ({ workload, sources, consumer }: Binding, facts: Facts, plan
   // The name must also be a valid host name and label.
   const prefix = consumer.name.slice(0, 50).replaceAll('.', '-')
   const podName = `${prefix}-trial-${consumer.id.slice(0, 5)}`
-  const id = `${consumer.id}-spare`
+  const id = spareIdOf(consumer)
   const spare: Consumer = { ...consumer, id, role: 'spare', instance: podName }
   const feed = facts.feeds.get(id)
   const { committed, tried, isRefused = false, problem } = feed ?? {}
   const isTrying = sources.some((source) => (
     collectionOf(source, tried)?.digest !== collectionOf(source, committed)?.digest))
-  const isOpening = feed !== undefined && committed === undefined
+  const isUnknown = feed !== undefined && committed === undefined
   // Any trial would fail, and hold up a shared default for all other services.
-  if (workload.isBroken && !isTrying && !isOpening) return []
+  if (workload.isBroken && !isTrying && !isUnknown) return []
 
   plan.consumers.push(spare)
   const { object } = workload

@@ -140,6 +140,19 @@ export interface Plan {
   warnings: Notice[]
 }
 
+/**
+ * Returns the id of the spare of a workload. A further collection leads to a new id, so the old
+ * spare can stay until the new one reports.
+ */
+export function spareIdOf ({ id, collections }: Consumer): string {
+  return `${collections.length === 1 ? id : digestOf([id, collections])}-spare`
+}
+
+/** Returns true until a replica has its values or an error. */
+export function isOpening (feed: Feed | undefined): boolean {
+  return feed?.committed === undefined && feed?.problem === undefined
+}
+
 export function idOf ({ verb, kind, name, body }: Action): string {
   return digestOf([verb, kind, name, body])
 }
