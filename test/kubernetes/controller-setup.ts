@@ -110,7 +110,7 @@ export class Setup {
   /** Waits until the workload of this name has a report that passes the check. */
   report (name: string, check: (report: any) => boolean): Promise<void> {
     return waitFor(async () => {
-      const { consumers } = await (await fetch(`${this.#url}/tenants/${this.namespace.name}/consumers`)).json() as any
+      const { consumers } = await this.get(`/tenants/${this.namespace.name}/consumers`)
       return consumers.some((each: any) => each.spare !== true && each.name === name && check(each))
     }, `a report of ${name}`)
   }
@@ -118,6 +118,11 @@ export class Setup {
   /** Waits until the controller has seen all earlier changes of ConfigMaps, and has acted on them. */
   async settle (): Promise<void> {
     for (let round = 0; round < 2; round++) await this.manage(`probe-${probes++}`, { A: '1' })
+  }
+
+  /** Reads from the API of Changewell. */
+  async get (path: string): Promise<any> {
+    return await (await fetch(this.#url + path)).json()
   }
 
   async #post (path: string, body: object): Promise<void> {

@@ -7,6 +7,7 @@ import { Setup } from './controller-setup.ts'
 import { KubeApiserver, withoutKubeApiserver } from './kube-apiserver.ts'
 import { expiredVersions, missingRight, silentWatch } from './suite/controller-watches.ts'
 import { takeovers } from './suite/controller-lease.ts'
+import { blockedTrials, untriedReaders } from './suite/controller-results.ts'
 import { fieldManagers, secrets, writes } from './suite/controller-writes.ts'
 
 await t.test('the controller', { skip: withoutKubeApiserver || without('helm', 'kubectl') }, async (t) => {
@@ -23,6 +24,8 @@ await t.test('the controller', { skip: withoutKubeApiserver || without('helm', '
     ['missing-right', missingRight, server],
     ['field-managers', fieldManagers, server],
     ['writes', writes, server],
+    ['blocked-trials', blockedTrials, server],
+    ['untried-readers', untriedReaders, server],
     ['secrets', secrets, server, ['secrets.keySecret=key']],
   ] as const
   // Helm blocks this process, and so the proxies. A controller would lose its Lease meanwhile.
