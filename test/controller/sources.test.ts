@@ -184,3 +184,10 @@ t.test('names the collections whose sealed values a workload does not get', asyn
     ['web', 'spare', ['env']], ['web', 'workload', ['env']], ['api', 'spare', []], ['api', 'workload', []],
   ])
 })
+
+t.test('does not miss a collection in a replica that follows only others', async (t) => {
+  const scene = Scene.managed()
+  scene.feedOf = () => ({ collections: ['env'] })
+  scene.source.metadata.annotations['changewell.io/collection'] = 'acme/checkout/other'
+  matches(t, scene.plan(), { actions: [], warnings: [] })
+})

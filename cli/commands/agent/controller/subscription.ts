@@ -82,7 +82,8 @@ export class Subscription {
     const isCurrent = state === 'current'
     const isOutage = !isCurrent && Date.now() - Number(confirmedAt) > outageMs
     const outage = isOutage ? 'No node of Changewell confirms the values.' : undefined
-    return { ...this.#snapshot!, revision, isCurrent, problem: outage }
+    const { collections } = this.consumer
+    return { ...this.#snapshot!, collections, revision, isCurrent, problem: outage }
   }
 
   /** See `Consumer.keepsSealed`. */

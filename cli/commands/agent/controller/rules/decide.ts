@@ -25,7 +25,8 @@ export function decide (facts: Facts): Plan {
   for (const source of sources) {
     source.hasSecret = sources.some((other) => other.carriesSealedOf(source))
     const own = bindings.filter((binding) => binding.sources.includes(source))
-    const feed = newestOf(own.flatMap(({ consumer }) => facts.feeds.get(consumer.id) ?? []))
+    const feed = newestOf(own.flatMap(({ consumer }) => facts.feeds.get(consumer.id) ?? [])
+      .filter(({ collections }) => collections?.includes(source.target!.collection) ?? true))
     if (feed !== undefined) planSource(source, feed, facts, plan)
   }
   for (const { update, repair, warnings } of workloads) {

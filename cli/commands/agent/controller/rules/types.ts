@@ -65,6 +65,8 @@ export interface Feed {
   isCurrent: boolean
   /** By name. Absent until the replica has opened, and while the cluster refuses it. */
   committed?: Map<string, Collection>
+  /** The collections that the replica follows. For a moment, its consumer can need others. */
+  collections?: string[]
   /** Like `committed`, with the values of the trial. */
   tried?: Map<string, Collection>
   /** The cluster has refused the replica, so no trial will arrive. */
