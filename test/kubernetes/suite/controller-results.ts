@@ -48,7 +48,7 @@ export async function blockedTrials (t: Test, setup: Setup): Promise<void> {
     const path = await rollOut(setup, 'web', 'A', '2')
     await waitFor(async () => (await setup.get(path)).state === 'paused', 'the pause')
     t.strictSame(await resultsOf(setup, path), { web: 'blocked' })
-    t.match((await setup.get(path)).reason, /kubectl-patch also sets B in configmap\/web/)
+    t.match((await setup.get(path)).reason, /kubectl-patch also sets B in configmap\/web.*delete them from the object/)
 
     await setup.manage('more', { C: '1' })
     const volumes = [{ name: 'more', configMap: { name: 'more' } }]

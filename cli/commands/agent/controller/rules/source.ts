@@ -168,9 +168,9 @@ export class Source {
       if (manager === fieldManager || formerManagers.includes(manager!)) continue
       const shared = this.#keysOf((each) => each === manager).filter((key) => asked.has(key))
       if (shared.length === 0) continue
-      return `${manager} also sets ${shortList(shared)} in ${this.label}, and the controller ` +
-        'overwrites no other program. Remove these keys from the manifest, or delete them from ' +
-        'the object. The controller then writes them.'
+      // A rollout cuts a long reason, so the fix comes early.
+      return `${manager} also sets ${shortList(shared)} in ${this.label}. Remove these keys from ` +
+        'the manifest, or delete them from the object. The controller then writes them.'
     }
     return undefined
   }
