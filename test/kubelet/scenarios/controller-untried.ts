@@ -70,7 +70,10 @@ for (const [name, enter] of Object.entries(states)) {
   test(`stores nothing with --require-trial, and names the reader: ${name}`, async (t) => {
     const app = await shop.deploy(name.split('/').at(-1)!)
     await enter(app)
-    const { results, reason, revision } = await pausedRollout(app, '--require-trial')
+    const path = `/rollouts/${(await pausedRollout(app, '--require-trial')).id}`
+    // The rollout first waits for the recovery of pods that have only just failed.
+    await until(async () => /requires a trial/.test((await store.request('GET', path)).reason), 'the protection to apply')
+    const { results, reason, revision } = await store.request('GET', path)
     t.comment(reason, JSON.stringify(results))
     matches(t, results.programs.find((each: any) => each.name === name), { result: 'untried' })
     t.equal(revision, undefined)
