@@ -13,6 +13,7 @@ import { findReplaced, OtherValues } from './other-values.ts'
 import { printNewLines, startingLinesOf } from './starting-consumers.ts'
 import type { Write } from './undo-write.ts'
 import { failureOf, listOf, progressOf } from './verdict-text.ts'
+import { warnAboutUnopened } from './unopened-values.ts'
 import { WrittenTenants } from './written-tenants.ts'
 import type { AppliedWrite } from '../api/write-plan.ts'
 
@@ -95,6 +96,9 @@ export class ConsumerWait {
       stderr.write(`${await this.#explainUnconfirmed()}\n`)
       return null
     }
+    // The write is confirmed, so a failed request for this warning must not fail the command.
+    await warnAboutUnopened(callOf(this.#send), await this.#tenants.ids(), this.#write)
+      .catch((error: unknown) => { if (!(error instanceof ExplainedError)) throw error })
     if (this.#watch.phase === 'done') return null
     stderr.write(`Watching the ${noun}s for ${this.#demands.bakeSeconds} s.\n`)
     const lateFailure = await this.#pollUntilGood(bakePollMsMax)

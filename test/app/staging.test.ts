@@ -30,8 +30,8 @@ t.test('lists the programs, and those that have no canary or get no trial', asyn
     '  Program       Instances  5%  25%',
     '  web in acme   40         2   10',
     '  a\\nb in acme  1          0   0',
-    'Warning: The only instance of 1 program gets the change last, without a trial of its own: a\\nb in acme.',
-    'Warning: Only the last write reaches 2 instances (no support for trials): old\\u001b[2J in acme.',
+    'Warning: The only instance of 1 program tries the change last, after the stages: a\\nb in acme.',
+    'Warning: Only the last write reaches instances of old\\u001b[2J in acme.',
   ])
 })
 
@@ -55,7 +55,7 @@ t.test('sums up the smaller programs of a large fleet', async (t) => {
   t.strictSame(linesOf({ programs }).slice(9), [
     '  p6 in acme         4          1    1',
     '  293 more programs  872        193  193',
-    'Warning: The only instance of each of 100 programs gets the change last, without a trial of its own: p200 in acme, p201 in acme, p202 in acme and 97 more.',
+    'Warning: The only instance of each of 100 programs tries the change last, after the stages: p200 in acme, p201 in acme, p202 in acme and 97 more.',
   ])
   t.match(linesOf({ programs, programCount: 700 }).join('\n'), /at least 900 instances of 700 programs.*693 more programs +872\+/s)
 })

@@ -33,7 +33,7 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
     const changes = [{ tenant: 'acme/shop', collection: 'env', key: 'REGION', data: 'us' }]
     const { id } = await request('POST', 'imports', { changes, propose: true, stages: [{ ring: '25%', seconds: 600 }] })
     await page.goto(`${url}/#/proposals/${id}`)
-    await plan.getByText(`The only instance of 1 program gets the change last, without a trial of its own: mail in ${production}.`).waitFor()
+    await plan.getByText(`The only instance of 1 program tries the change last, after the stages: mail in ${production}.`).waitFor()
     t.strictSame(await plan.getByRole('row').nth(1).getByRole('cell').allTextContents(), [`${name} in ${dev}`, '4', '1'])
     await checkAccessibility(t, page, 'plan')
   })
@@ -56,7 +56,7 @@ test('rollouts with percentages', { skip: without('chromium') }, async (t) => {
     await chooseFile('WORKERS=5')
     await planRollout('updates 4 instances')
     await chooseAction(page, 'Share')
-    await planRollout('No running program can try the change')
+    await planRollout('untried, because')
     t.equal((await request('GET', 'cluster')).revision, revision)
   })
 

@@ -58,7 +58,7 @@ test('workloads and their extra instances', { skip: without('chromium') }, async
     const plan = page.getByRole('group', { name: 'Plan of the rollout' })
     await plan.getByText(`on one extra instance, and then gets a rolling update: web in ${production}.`).waitFor()
     const text = await plan.textContent()
-    t.match(text, `1 workload has no canary: db in ${production}.`)
+    t.match(text, `db in ${production}: untried, because its workload has no canary`)
     t.notMatch(text, /library|support for trials|only instance/)
     await checkAccessibility(t, page, 'plan')
   })

@@ -232,7 +232,7 @@ t.test('gets only the last write with a signal, because the program would fetch 
   const id = await roll(site, 'new', { seconds: 1 })
   const { code, stderr } = await site.run(['rollouts', 'wait', String(id), '--timeout', '60s'])
   t.equal(code, 0)
-  t.match(stderr, /the stage 5% was skipped/)
+  t.match(stderr, /sh in \S+: untried, because it takes no trials/)
   t.equal(await stop(command), 'old\nHUP\n')
 })
 

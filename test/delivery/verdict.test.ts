@@ -284,8 +284,8 @@ test('counts a blocked process as late, even after its confirmation', async (t) 
 })
 
 test('lets no earlier crash loop excuse a new one', async (t) => {
-  const recovered = [ended('lost', -320, -310), ended('lost', -309, -300), ...chain('lost', [1, 3, 5], {}, -299)]
-  matches(t, verdictAt(6, recovered), { result: 'bad', cause: 'restarts' })
+  const recovered = [ended('lost', -320, -310), ended('lost', -309, -300), ...chain('lost', [1, 3, 5, 7], {}, -299)]
+  matches(t, verdictAt(8, recovered), { result: 'bad', cause: 'restarts' })
 })
 
 test('does not mention an instance that was lost long before the write', async (t) => {

@@ -30,8 +30,7 @@ t.test('plans one extra instance for a workload with a spare, and no canary for 
   t.strictSame(lines.filter((line) => /^(The rollout|Warning|Note| web)/.test(line)), [
     'The rollout starts 1 extra instance, and takes about TIME.',
     ' web in acme/web 1 extra 1 extra',
-    'Warning: 1 workload has no canary: db in acme/db. ' +
-      'A rolling update follows the last write, and the cluster undoes a bad write.',
+    'Warning: db in acme/db: untried, because its workload has no canary, and gets only a rolling update.',
     'Note: 1 program tries the change on one extra instance, and then gets a rolling update: web in acme/web.',
   ])
 })
@@ -86,6 +85,6 @@ t.test('shows the extra instance of a rollout, and the rolling update after its 
 t.test('promises no undo for a workload that is already unready', async (t) => {
   await update(db, { readiness: { state: 'unready', reason: 'crashes' } })
   const { stderr } = await changewell('put', `${tenant}/env`, 'MODE', '9', '--stages', '5%:1h', '--dry-run')
-  t.match(stderr, /Only the last write reaches 1 instance \(already unready.*\): db in/)
+  t.match(stderr, /db in \S+: cannot try now, because its instances are not ready/)
   t.notMatch(stderr, /undoes/)
 })

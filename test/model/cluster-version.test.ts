@@ -42,6 +42,9 @@ const writes: Case[] = [
   [5, review({ skippedStages: 1 })],
   [5, review({ automatic: true })],
   [5, rollout({ withdrawal: {} })],
+  [6, rollout({ results: {} })],
+  [6, rollout({ trial: { repairing: '1 web' } })],
+  [6, rollout({ trial: { returned: {} } })],
 ]
 
 const casesByKind: Record<string, Case[]> = {

@@ -89,7 +89,7 @@ t.test('names the unready program for which a rollout waits', async (t) => {
   script.setProcesses(parent, { probe, wasUnwell: true })
   await script.start('50%:4')
   await script.pass(1)
-  const reason = 'the instances of web in acme are not ready'
+  const reason = 'web in acme cannot try the change now: its instances are not ready'
   matches(t, script.record.events.at(-1), { type: 'paused', pauseCause: 'recovering', reason })
   script.setProcesses(parent, { probe: undefined, wasUnwell: false })
   await script.finish()

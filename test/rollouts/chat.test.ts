@@ -202,7 +202,7 @@ t.test('reports a freeze once, and marks an emergency and skipped stages', async
   await node.post(`/rollouts/${id}/pause`, { reason: 'lunch' })
   matches(t, await take(), [{ type: 'paused', reason: 'lunch' }])
   await node.post(`/rollouts/${id}/finish`, {})
-  matches(t, await take(), [{ type: 'finished', summary: /\nSTAGES SKIPPED: 5%\n/ }])
+  matches(t, await take(), [{ type: 'finished', summary: /\nSTAGES SKIPPED: 5%\nweb in \S+: untried, because the rollout was finished/ }])
 })
 
 t.test('reports a pause of the cluster once it has lasted', async (t) => {

@@ -27,9 +27,9 @@ t.test('shows the same result in the plan, the wait, the details and the audit',
   await (await addWith(fleet, 'backup', { job: true })).leave()
   await changewell(`protect ${tenant} --stages 5%:1s --require-trial`)
   const line = containing(`backup in ${tenant}: untried, because it is a job`)
-  const started = await changewell(`put ${fleet.tenant}/env MODE --text new`)
+  const started = await changewell(`put ${fleet.tenant}/env MODE --text new --stages 5%:1s`)
   const waited = await changewell(`rollouts wait ${started.stdout.trim()} --json`)
-  const audit = await changewell(`audit ${tenant}`)
+  const audit = await changewell(`audit ${fleet.tenant}`)
   for (const each of [started, waited, audit]) matches(t, each, { code: 0, stderr: line })
   t.strictSame(JSON.parse(waited.stdout).results, {
     programs: [{ tenant, name: 'backup', result: 'untried', cause: 'job' }, { tenant, name: 'web', result: 'tried' }],
@@ -46,7 +46,7 @@ t.test('keeps exit code 0 for a tenant without programs, unless it requires a tr
   matches(t, await changewell(`put ${tenant}/env MODE 1 --wait 60s`), { code: 0, stderr: containing(`${tenant}: untried, because no program`) })
 
   matches(t, await changewell(`protect ${tenant} --stages 5%:1s --require-trial`), { stdout: /; requires a trial\n$/ })
-  const { stdout, stderr } = await changewell(`put ${tenant}/env MODE 2`)
+  const { stdout, stderr } = await changewell(`put ${tenant}/env MODE 2 --stages 5%:1s`)
   t.match(stderr, `${tenant} requires a trial, so the rollout pauses`)
   matches(t, await fleet.event(Number(stdout), 'paused'), { pauseCause: 'untried' })
   matches(t, await changewell(`rollouts finish ${Number(stdout)}`), { code: 0 })
@@ -71,9 +71,9 @@ t.test('continues by itself when a program appears, also in a ring', async (t) =
 t.test('names a program that cannot open a sealed value, with and without stages', async (t) => {
   const fleet = await Fleet.create(t, node)
   await addWith(fleet, 'mailer', { keepsSealed: ['env'] })
-  const { recipient } = await newRecipient()
+  const recipient = newRecipient('billing')
   const put = async (flags: string) => {
-    const sealed = await seal({ collection: 'env', key: 'PASSWORD' }, '"swordfish"', [recipient])
+    const sealed = await seal('"swordfish"', { collection: 'env', key: 'PASSWORD' }, [recipient])
     return await changewell(`put ${fleet.tenant}/env PASSWORD ${sealed} ${flags}`)
   }
   matches(t, await put('--stages 5%:1s --wait 60s'), { code: 0, stderr: /mailer in .*: untried, because it cannot open a sealed value/ })

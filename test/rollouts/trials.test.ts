@@ -168,6 +168,14 @@ t.test('forecasts the instances of each stage, and those that cannot be tried', 
     // The stages, four waves of web, the wave of cron, the watch, and the last reports.
     seconds: 2400 + 40 + 60 + 60 + 15,
     gaps: [],
+    results: {
+      programs: [
+        { ...names('legacy'), result: 'untried', cause: 'no-trials' },
+        { ...names('cron'), result: 'pending' },
+        { ...names('web'), result: 'pending' },
+      ],
+      counts: { blocked: 0, untried: 1, pending: 2, tried: 0 },
+    },
   })
   t.strictSame(fleet.exposed, [])
 })

@@ -116,7 +116,8 @@ const long = {
   'test/raft/log': ['damage', 'kill', 'model'],
   'test/raft/snapshots': ['fetch', 'files'],
   'test/rollouts': [
-    'commands', 'faults', 'health', 'hidden-reasons', 'hooks', 'last-write', 'other-writes', 'trial-guards', 'trials',
+    'commands', 'faults', 'health', 'hidden-reasons', 'hooks', 'last-write', 'other-writes', 'results', 'trial-guards',
+    'trials',
   ],
   'test/schemas': ['imports', 'races', 'slow-schemas'],
   'test/sealed': ['check', 'commands', 'plans'],

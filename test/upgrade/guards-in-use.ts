@@ -8,6 +8,7 @@ import { waitFor } from '../support/wait-for.ts'
 import { send } from './features-in-use.ts'
 import { startPausedRollout } from './paused-rollout.ts'
 import type { Work } from './rolling-upgrade.ts'
+import { startRunningTrial } from './running-trial.ts'
 
 const stages = [{ ring: '50%', seconds: 3600 }]
 const markPath = '/tenants/pay/marks/git'
@@ -16,11 +17,16 @@ const keyOf = (tenant: string): string => `/tenants/${tenant}/collections/env/ke
 export async function useGuardsAndRollout (t: Test, cluster: Cluster): Promise<Work> {
   const rollout = await startPausedRollout(t, cluster)
   const guards = await useGuards(t, cluster)
+  const trial = await startRunningTrial(t, cluster)
   return {
-    check: guards.check,
+    async check () {
+      await trial.check()
+      await guards.check()
+    },
     async complete () {
       await rollout.complete()
       await guards.complete()
+      await trial.complete()
     },
   }
 }

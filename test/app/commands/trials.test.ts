@@ -77,7 +77,7 @@ t.test('shows the plan of a proposal, and warns if no program can try a change',
   matches(t, renewed.stderr, plan)
   await run(`proposals withdraw ${renewed.stdout.trim()}`, ann)
   const { stderr } = await run('put acme/staging/env MODE --text new --stages 5%:1h --wait 1m')
-  t.match(stderr, /No running program can try the change.*the stage 5% was skipped: no running program/s)
+  t.match(stderr, /Warning: \S+: untried, because no program.*warning: \S+: untried, because no program/s)
 })
 
 t.test('shows which instance tries a deletion', async (t) => {

@@ -108,12 +108,11 @@ function endNotice (event: ProposalEvent, proposal: SeenProposal): Notice | 'lat
   if (isUndone || events.some(({ type }) => type === 'unconfirmed')) return null
   const notice = eventNotice(event, changes)
   const skipped = stages!.filter((stage) => stage.state === 'skipped').map(({ ring }) => ring)
-  // Only a rollout before cluster version 6 lacks results.
-  const withoutResults = skipped.length > 0 ? [`STAGES SKIPPED: ${skipped.join(', ')}`] : []
   const bypass = event.identity === undefined ? undefined : bypassText({ skippedBy: event.identity })
   const lines = [
     ...notice.lines,
-    ...bypass !== undefined ? [bypass] : results ? resultWarnings(results) : withoutResults,
+    ...bypass !== undefined ? [bypass] : skipped.length > 0 ? [`STAGES SKIPPED: ${skipped.join(', ')}`] : [],
+    ...results === undefined ? [] : resultWarnings(results),
     ...verdict === undefined ? [] : [`${verdict.result === 'good' ? 'Result' : 'Not confirmed'}: ${verdict.summary}`],
     ...state === 'applied' ? [undoHint(revision!)] : [],
   ]

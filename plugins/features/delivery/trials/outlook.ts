@@ -53,8 +53,9 @@ export class Outlook {
     this.#view = view
     this.#laterRings = new Set(later.flatMap(({ rings }) => rings.map(({ name }) => name)))
     this.#tenants = new Set(view.write.tenants)
+    const programs = view.programs.filter((program) => !isReleased(program))
     const rows = [
-      ...view.programs.map((each) => this.#rowOf(each, isProtected(database, each), false)),
+      ...programs.map((each) => this.#rowOf(each, isProtected(database, each), false)),
       ...view.stagedPrograms.map((each) => this.#rowOf(each, isProtected(database, each), true)),
     ]
     rows.sort((a, b) => precedence.indexOf(a.cause) - precedence.indexOf(b.cause))
@@ -151,13 +152,19 @@ export class Outlook {
     if (sample.isJob) return 'job'
     if (lacksController(program, { now, startedAt })) return 'controller-away'
     if (program.isRepairing && places.length > 0) return 'unready'
-    if (places.some(({ unit }) => !unit?.head.end && unit?.head.probe?.blocked)) return 'cannot-start'
+    const isBlocked = places.some(({ unit }) => !unit?.head.end && unit?.head.probe?.blocked)
+    if (isBlocked) return 'cannot-start'
     const lacksKey = members.some((member) => member.end === undefined && unopened.has(member))
     if (canTry) return lacksKey ? 'sealed' : undefined
     if (untried.length > 0) return causeOfRunning(program, lacksKey, now)
     if (expectsProcess(program, isProtected, { now, startedAt })) return 'disconnected'
     return causeOfEnded(program)
   }
+}
+
+/** A controller says goodbye for a deleted workload, and reports an inactive one as a job. */
+function isReleased ({ members }: ReachedProgram): boolean {
+  return members.every(({ isWorkload, isSpare, end }) => (isWorkload ?? isSpare) && end?.by)
 }
 
 function causeOfRunning ({ untried }: ReachedProgram, lacksKey: boolean, now: number): ResultCause {

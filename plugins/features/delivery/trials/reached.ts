@@ -39,7 +39,8 @@ export async function viewOf (
   const staged: Member[] = []
   const oversized = new Set<Member>()
   const unopened = new Set<Member>()
-  for (const group of groupBy(found.members, readerKeyOf).values()) {
+  const readers = found.members.filter((member) => !isRetired(member))
+  for (const group of groupBy(readers, readerKeyOf).values()) {
     const { tenantId, inherit } = group[0]!
     const reader = catalog.tenantById(tenantId)
     if (reader === null) continue
@@ -81,9 +82,15 @@ function overridesOf (
   for (const ids of leases.keysOf(record?.rollout?.lease ?? '')) {
     const names = namesOf(ids)
     if (names === null) continue
-    overrides.set(ids.tenant, (overrides.get(ids.tenant) ?? new Set<string>()).add(names.collection))
+    const known = overrides.get(ids.tenant) ?? new Set<string>()
+    overrides.set(ids.tenant, known.add(names.collection))
   }
   return overrides
+}
+
+/** Only the jobs of a controller have a readiness. Their goodbye says that the reader is gone. */
+function isRetired ({ isJob, probe, end }: Member): boolean {
+  return isJob === true && probe !== undefined && end?.by === 'request'
 }
 
 function isStart ({ type }: ProposalEvent): boolean {
