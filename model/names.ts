@@ -152,3 +152,15 @@ export function parentOf (tenant: string): string {
 export function isWithin (tenant: string, top: string): boolean {
   return tenant === top || tenant.startsWith(`${top}/`)
 }
+
+/** Returns true if a tenant of one list is a tenant of the other, or its descendant. */
+export function areRelated (some: readonly string[], others: readonly string[]): boolean {
+  return isAnyWithin(some, new Set(others)) || isAnyWithin(others, new Set(some))
+}
+
+function isAnyWithin (names: readonly string[], tops: Set<string>): boolean {
+  return names.some((name) => {
+    while (name !== '' && !tops.has(name)) name = parentOf(name)
+    return name !== ''
+  })
+}

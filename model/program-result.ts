@@ -52,11 +52,10 @@ export function resultOfCause (cause: ResultCause): ResultName {
   return cause in blockingCauses ? 'blocked' : 'untried'
 }
 
+/** @param all with the most important programs first */
 export function listResults (all: ProgramResult[]): Results {
   const counts = { blocked: 0, untried: 0, pending: 0, tried: 0 }
   for (const { result } of all) counts[result]++
-  const keyOf = ({ result, tenant, name }: ProgramResult): string => (
-    `${resultNames.indexOf(result)} ${tenant}\n${name}`)
-  const sorted = all.toSorted((a, b) => keyOf(a) < keyOf(b) ? -1 : 1)
+  const sorted = resultNames.flatMap((name) => all.filter(({ result }) => result === name))
   return { programs: sorted.slice(0, programsListedMax), counts }
 }

@@ -218,3 +218,8 @@ export function stepBytesOf (step: ProposalStep | undefined): number {
 export function bypassOf ({ emergency, skippedBy, skippedStages }: Review): Review {
   return reviewOf({ emergency, skippedBy, skippedStages } as Review)
 }
+
+export function operationOf (change: ProposedChange, message: string | undefined): Operation {
+  const { data, before, inherited, inheritedFrom, ...operation } = change
+  return { ...operation, ...data !== undefined && { data: Buffer.from(data) }, ...message !== undefined && { message } }
+}

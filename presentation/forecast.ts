@@ -72,8 +72,13 @@ function rowsOf ({ programs, programCount }: Forecast, stages: readonly StageReq
 }
 
 function warningsOf (forecast: Forecast, noun: Noun): string[] {
-  const { programs, results, gaps } = forecast
+  const { programs, untried, results, gaps } = forecast
   const warnings = results === undefined ? warningsOfOldNode(forecast) : resultWarnings(results)
+  const trying = new Set(programs.map(programText))
+  const partial = untried.filter((group) => results !== undefined && group.cause !== 'job' && trying.has(programText(group)))
+  if (partial.length > 0) {
+    warnings.push(`Only the last write reaches ${countText(instancesOf(partial), 'further instance')} of ${namesOf(partial)}.`)
+  }
   const single = programs.filter(({ hasCanary }) => !hasCanary)
   const warnOfSingle = (group: Forecast['programs'], effect: string): void => {
     const subject = group.length === 1 ? '1 program' : `each of ${countText(group.length, 'program')}`

@@ -53,8 +53,13 @@ export class ReviewRecords {
         if (error instanceof RejectedError && error.problem.status === 404) return null
         throw error
       })
-      this.#records.set(id, record && { needsApproval: record.needsApproval, events: record.events, ...record.results && { results: record.results } })
+      this.#records.set(id, record && factsOf(record))
     }
     return this.#records.get(id)!
   }
+}
+
+/** Drops the changes, which can be large. */
+function factsOf ({ needsApproval, events, results }: Facts): Facts {
+  return { needsApproval, events, ...results && { results } }
 }

@@ -79,7 +79,8 @@ async function followRollout (
       '--revert-on-failure applies only to the wait after the rollout.\n')
   }
 
-  const { tenants, previous, revision } = await waitForRollout({ url: options.url, id })
+  const { tenants, previous, revision } =
+    await waitForRollout({ url: options.url, id, isKnown: true })
   const revisions = { previous: previous!, revision: revision! }
   onApplied?.(revisions)
   await waitForConsumers(withoutBake, { tenant: tenants[0]!, tenants, ...revisions })

@@ -24,6 +24,8 @@ export interface RolloutWait {
   url: string
   /** The id of a rollout, or of a proposal with stages. */
   id: number
+  /** A node at this URL has just named the rollout, so the wait outlasts any outage. */
+  isKnown?: true
   /** By default, the wait has no limit. */
   seconds?: number | undefined
 }
@@ -59,7 +61,7 @@ export async function waitForRollout (wait: RolloutWait): Promise<RolloutDetails
       if (isRejection(result, 'PROPOSAL_NOT_FOUND')) await assertNoPlainProposal(call, id)
       const isFinal = isPermanent(result) || await hasLostCredentials(result, url)
       if (isFinal && last === undefined) explainOldNode('rollouts')(result)
-      const isUnreachable = last === undefined && elapsedMs >= firstResponseMs
+      const isUnreachable = !wait.isKnown && last === undefined && elapsedMs >= firstResponseMs
       if (isFinal || isUnreachable || isLate) throw lostContact(id, last, result)
       progress.showFailure(result)
     } else {

@@ -63,7 +63,7 @@ export interface Process extends InstanceName {
 
 export type EndedProcess = Process & { end: End }
 
-export function hasEnded (process: Process): process is EndedProcess {
+export function hasEnded<Each extends Process> (process: Each): process is Each & { end: End } {
   return process.end !== undefined
 }
 

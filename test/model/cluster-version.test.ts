@@ -77,7 +77,7 @@ const casesByKind: Record<string, Case[]> = {
   'lease-revoke': [[2, {}], [3, { attribution: {} }]],
   expiry: [[2, {}]],
   'tokens-used': [[2, {}]],
-  guard: [[4, {}]],
+  guard: [[4, { change: {} }], [6, { change: { requireTrial: true } }]],
   'proposal-erase': [[4, {}]],
   'cluster-version': [[5, { version: 5 }]],
   node: [[1, {}], [2, { author: 'ann' }]],

@@ -80,3 +80,34 @@ t.test('names a program that cannot open a sealed value, with and without stages
   matches(t, await put('--wait 60s'), { code: 0, stderr: /mailer in .* cannot open the sealed value/ })
   t.notMatch((await changewell(`put ${fleet.tenant}/env MODE 1 --stages 5%:1s --wait 60s`)).stderr, /untried|cannot open/)
 })
+
+t.test('takes no evidence from a weaker protection, or from an exempt collection', async (t) => {
+  const fleet = await Fleet.create(t, node, ['web', 'sandbox'])
+  const { tenant } = fleet
+  const switches = { tenant: `${tenant}/web`, collection: 'switches' }
+  await fleet.write([{ type: 'collection-create', ...switches }])
+  await fleet.add(1, 'sandbox')
+  await addWith(fleet, 'web', { collections: ['switches'] })
+  await changewell(`protect ${tenant} --stages 5%:1s --require-trial --exempt switches`)
+  await changewell(`protect ${tenant}/sandbox --stages 5%:1s`)
+  const changes = [fleet.put('MODE', 'new'), { ...switches, key: 'off', data: true }]
+  const { id, forecast } = await fleet.write(changes, { rollout: true })
+  matches(t, forecast.results, { counts: { pending: 2 }, unmet: tenant })
+  matches(t, await fleet.event(id, 'paused'), { pauseCause: 'untried' })
+})
+
+t.test('names a changed service without a reader, and a failing program in a ring', async (t) => {
+  const fleet = await Fleet.create(t, node, ['billing'])
+  const { tenant } = fleet
+  await fleet.write([{ type: 'tenant-create', tenant: `${tenant}/web`, ring: true }])
+  await fleet.add(1)
+  const [broken] = await fleet.add(1, 'web', { name: 'broken', announces: false })
+  broken.facts = { revision: 1, rejected: { revision: broken.revision, reason: 'invalid' } }
+  await broken.report()
+  await changewell(`protect ${tenant} --stages web:1s`)
+  const { id } = await fleet.write([fleet.put('MODE', 'new'), fleet.put('A', 1, 'billing')], { rollout: true })
+  await fleet.event(id, 'finished')
+  matches(t, fleet.record(id).rollout!.results!.programs, [
+    { tenant: `${tenant}/billing`, cause: 'no-reader' }, { name: 'broken', cause: 'failing' }, { name: 'web', result: 'tried' },
+  ])
+})

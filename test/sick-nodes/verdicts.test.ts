@@ -55,12 +55,17 @@ for (const [name, startFault] of Object.entries(faults)) {
       }))))
     targets.push(...others)
     const settings = { CHANGEWELL_URL: targets.map(({ url }) => url).join() }
+    const outputs: Array<{ stderr: string }> = []
     const commands = services.map(async ({ tenant, use, options, replicas }) => {
       const args = ['put', `${tenant}/env`, 'MODE', '--text', 'new', ...options]
-      const { code, stderr } = await start(t, args, settings, use === 'previous' ? previous : undefined).ended
+      const { output, ended } = start(t, args, settings, use === 'previous' ? previous : undefined)
+      outputs.push(output)
+      const { code, stderr } = await ended
       t.strictSame([code, replicas.map(valueOf)], [0, ['new', 'new']], tenant, { stderr })
     })
     await waitFor(() => services.every(({ replicas }) => replicas.map(valueOf).includes('new')), 'the first instances', 60)
+    // The fault is longer than --wait, so it must start after the confirmation.
+    await waitFor(() => outputs.every(({ stderr }) => /Watching the|Waiting for the end/.test(stderr)), 'the commands', 60)
 
     await startFault(cluster, sick)
     await sleep(faultMs)

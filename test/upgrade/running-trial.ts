@@ -15,7 +15,7 @@ export async function startRunningTrial (t: Test, cluster: Cluster): Promise<Req
   const replicas = await Promise.all(['a', 'b'].map((instance) => (
     openReplica({ url, tenant: 'mail', consumer: { name: 'mailer', instance } }))))
   t.teardown(() => Promise.all(replicas.map((replica) => replica.close())))
-  await waitFor(async () => (await send(first, 'GET', '/tenants/mail/consumers')).body.counts.current === 2, 'both instances', 120)
+  await waitFor(async () => ((await send(first, 'GET', '/tenants/mail/consumers')).body.consumers as []).length > 1, 'both instances', 120)
 
   const request = { changes: [{ ...place, key: 'MODE', data: 'new' }], stages: [{ ring: '50%', seconds: 10 }] }
   const path = `/rollouts/${(await send(first, 'POST', '/imports', request)).body.id}`

@@ -53,7 +53,8 @@ export async function auditChanges (tenant: string, options: PeriodOptions): Pro
     for (const change of page.changes) {
       const untried = await records.untriedOf(change)
       if (untried.length > 0) untriedByRollout.set(change.rollout!, untried)
-      changes.push({ approval: approvalOf(change), ...await records.complete(change), ...untried.length > 0 && { untried } })
+      const completed = await records.complete(change)
+      changes.push({ approval: approvalOf(change), ...completed, ...untried.length > 0 && { untried } })
     }
     if (options.json) stdout.write(changes.map((change) => `${toJsonText(change)}\n`).join(''))
     else await printChanges(changes, records, total === 0)

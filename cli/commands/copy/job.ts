@@ -224,7 +224,7 @@ async function join ({ send, isShown }: Job, prepared: Prepared, rollout: Pendin
 async function waitFor ({ id, agreed }: Pending, { url }: Options): Promise<Setback> {
   stderr.write(`Rollout ${id} changes the same keys. This command waits for its end, and then plans again.\n`)
   try {
-    await waitForRollout({ url, id })
+    await waitForRollout({ url, id, isKnown: true })
     return () => null
   } catch (error) {
     if (!(error instanceof NotAppliedError)) throw error

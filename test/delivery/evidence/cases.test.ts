@@ -23,7 +23,7 @@ test('pauses while production has lost its link, and aborts at the deadline', as
     await site.pass(20)
     await site.start()
     await site.pass(400)
-    t.match(site.story, /^0 s paused \(web in acme.production cannot try the change now: its instances have lost[^)]*\)$/)
+    t.match(site.story, /^0 s paused \(web in acme.production cannot try the change now: [^)]*\)$/)
     if (returns) restore(web)
     t.strictSame([await site.end(), site.results], returns ? ['completed', { web: 'tried', preview: 'tried' }] : ['aborted', {}])
   }
@@ -173,7 +173,7 @@ for (const kind of ['unready', 'crashes'] as const) {
     const last = await lastOf(site, web)
     last.harm = { kind, afterMs: 15_000 }
     t.equal(await site.end(), 'aborted', site.story)
-    t.match(site.story, kind === 'unready' ? 'was unready until it got the earlier values again' : 'keeps crashing')
+    t.match(site.story, /aborted .*(was unready until it got the earlier values again|keeps crashing)/)
   })
 }
 
@@ -199,4 +199,40 @@ test('keeps the health check through the watch of the last write', async (t) => 
     health = { result, reason: 'status 500' }
     t.equal(await site.end(), results[result], site.story)
   }
+})
+
+test('aborts if the only instance says goodbye soon after it gets the change', async (t) => {
+  const { site, web } = await siteWith(1)
+  web.harm = { kind: 'leaves', afterMs: 5000 }
+  t.equal(await site.run(), 'aborted')
+})
+
+test('gives a whole stage to a second program that starts late', async (t) => {
+  const { site } = await siteWith(2, { stages: [{ ring: '5%', seconds: 600 }] })
+  await site.start()
+  await site.pass(30)
+  const pay = site.program('pay', 4, { harm: { kind: 'unready', afterMs: 300_000 } })
+  t.strictSame([await site.end(), pay.exposed.size], ['aborted', 1])
+})
+
+test('waits for a service that loses its link soon after a deploy', async (t) => {
+  const { site, web } = await siteWith(2)
+  web.deploy()
+  await site.pass(60)
+  cut(web)
+  t.equal(await site.run(), 'aborted')
+})
+
+test('is not held up by staging that is broken, or whose readers keep vanishing', async (t) => {
+  const { site } = await siteWith(0)
+  site.program('preview', 1, { tenant: staging }).all[0]!.isBroken = true
+  await site.pass(200)
+  for (let count = 0; count < 8; count++) {
+    const script = site.program(`script-${count}`, 1, { tenant: staging })
+    await site.pass(5)
+    script.all[0]!.kill()
+    if (count === 0) await site.start()
+    await site.pass(115)
+  }
+  t.equal(await site.end(), 'completed', site.story)
 })

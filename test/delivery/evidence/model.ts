@@ -35,7 +35,8 @@ const passing: Weathers = {
       cluster.clock.after(random.between(1000, 20_000), () => void program.add())
     }
   },
-  ...Object.fromEntries(Object.entries(clusterWeathers).map(([name, start]) => [name, (_: Program, site: Site) => start(site)])),
+  ...Object.fromEntries(Object.entries(clusterWeathers)
+    .map(([name, start]) => [name, (_: Program, site: Site) => start(site)])),
 }
 
 const lasting: Weathers = {

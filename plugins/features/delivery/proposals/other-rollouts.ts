@@ -1,12 +1,13 @@
 /* Finds the running rollouts that exclude a new one. */
 import { groupBy } from '../../../../lib/group-by.ts'
 import { Slices } from '../../../../lib/pacing/slices.ts'
+import { areRelated } from '../../../../model/names.ts'
 import { Problem } from '../../../../model/problem.ts'
 import { isRolling, type ProposalContent } from '../../../../model/proposal-record.ts'
 import { isTrialStage, type Rollout } from '../../../../model/rollout-record.ts'
 import type { Database } from '../../../../storage/database/database.ts'
 import { readProposalContent } from '../../../../storage/read/proposals.ts'
-import { areRelated, dependsOn } from './related.ts'
+import { dependsOn } from './related.ts'
 import { planOverrides } from './stages.ts'
 
 /** @throws Problem ROLLOUT_CONFLICT */

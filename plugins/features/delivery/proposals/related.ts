@@ -1,20 +1,7 @@
 /* Finds the writes that can affect each other through inheritance. */
-import { parentOf } from '../../../../model/names.ts'
 import type { ProposedChange } from '../../../../model/proposal-record.ts'
 import type { Database } from '../../../../storage/database/database.ts'
 import { sourcesOf } from '../../../../storage/rows/sources.ts'
-
-/** Returns true if a tenant of one list is a tenant of the other, or its descendant. */
-export function areRelated (some: readonly string[], others: readonly string[]): boolean {
-  return isAnyWithin(some, new Set(others)) || isAnyWithin(others, new Set(some))
-}
-
-function isAnyWithin (names: readonly string[], tops: Set<string>): boolean {
-  return names.some((name) => {
-    while (name !== '' && !tops.has(name)) name = parentOf(name)
-    return name !== ''
-  })
-}
 
 /**
  * Returns true if another change of a key would make this one outdated. One trial would hide the

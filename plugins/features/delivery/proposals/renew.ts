@@ -3,7 +3,9 @@ import { Slices } from '../../../../lib/pacing/slices.ts'
 import { findTakenBack } from '../../../../model/json/taken-back.ts'
 import { isWithin } from '../../../../model/names.ts'
 import { Problem } from '../../../../model/problem.ts'
-import { isActive, type ProposalContent, type ProposedChange } from '../../../../model/proposal-record.ts'
+import {
+  isActive, operationOf, type ProposalContent, type ProposedChange,
+} from '../../../../model/proposal-record.ts'
 import type { StageRequest } from '../../../../model/rollout-record.ts'
 import type { Database } from '../../../../storage/database/database.ts'
 import { exists, pathOf } from '../../../../storage/plan/proposal-conflict.ts'
@@ -14,7 +16,6 @@ import type { Catalog } from '../../../../storage/rows/catalog.ts'
 import { findProposal } from './act.ts'
 import { Permitted } from './permitted.ts'
 import { requestedStagesOf } from './stages.ts'
-import { operationOf } from './step-writes.ts'
 import { submit, type Submitted } from './submit.ts'
 
 interface Renewal {

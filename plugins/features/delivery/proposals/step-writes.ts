@@ -2,8 +2,7 @@
 import { commitOf } from '../../../../model/commit.ts'
 import { Problem, type ProblemCode } from '../../../../model/problem.ts'
 import {
-  approvalOf, type NewEvent, type ProposalContent, type ProposalRecord, type ProposedChange,
-  type Review, type Transition,
+  approvalOf, operationOf, type NewEvent, type ProposalContent, type ProposalRecord, type Review, type Transition,
 } from '../../../../model/proposal-record.ts'
 import { servedTrialOf, withoutPlaces } from '../../../../model/rollout-record.ts'
 import { shortText, type Failure } from '../../../../model/rollout/reasons.ts'
@@ -86,11 +85,6 @@ export function asAutomatic (write: WriteDraft, clusterVersion: number): WriteDr
   const isAbort = step !== undefined && 'state' in step && step.state === 'aborted'
   if (clusterVersion < 5 || (!isAbort && type !== 'retried' && type !== 'undone')) return write
   return { ...write, attribution: { ...attribution, review: { ...attribution?.review, automatic: true } } }
-}
-
-export function operationOf (change: ProposedChange, message: string | undefined): Operation {
-  const { data, before, inherited, inheritedFrom, ...operation } = change
-  return { ...operation, ...data !== undefined && { data: Buffer.from(data) }, ...message !== undefined && { message } }
 }
 
 /** @throws Problem if the state machine has rejected the write */

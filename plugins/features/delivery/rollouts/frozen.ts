@@ -1,5 +1,6 @@
 /* Finds the rollouts that a freeze holds. */
-import { isRolling, type ProposalRecord } from '../../../../model/proposal-record.ts'
+import { areRelated } from '../../../../model/names.ts'
+import { isRolling, operationOf, type ProposalRecord } from '../../../../model/proposal-record.ts'
 import { freezeText, type Freeze } from '../../../../model/protection.ts'
 import { pauseFor } from '../../../../model/rollout/reasons.ts'
 import type { Database } from '../../../../storage/database/database.ts'
@@ -7,8 +8,7 @@ import { readProposalContent } from '../../../../storage/read/proposals.ts'
 import { asOfNow, Guards } from '../../../../storage/rows/guards.ts'
 import { pauseCauseOf } from '../../../../model/rollout/causes.ts'
 import type { LeaderContext } from '../proposals/keeper.ts'
-import { areRelated } from '../proposals/related.ts'
-import { assertApplied, operationOf, stepWrite } from '../proposals/step-writes.ts'
+import { assertApplied, stepWrite } from '../proposals/step-writes.ts'
 
 /** Returns a freeze that would refuse the last write of a rollout. */
 export async function freezeOf (

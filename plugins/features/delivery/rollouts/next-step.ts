@@ -1,4 +1,5 @@
 /* Plans the action `advance`: how a rollout continues before, between and after its stages. */
+import { areRelated } from '../../../../model/names.ts'
 import type { Results } from '../../../../model/program-result.ts'
 import type {
   NewEvent, ProposalContent, ProposalRecord,
@@ -11,7 +12,6 @@ import { pauseFor, type Pause } from '../../../../model/rollout/reasons.ts'
 import type { Database } from '../../../../storage/database/database.ts'
 import { asOfNow } from '../../../../storage/rows/guards.ts'
 import type { Overrides } from '../proposals/stages.ts'
-import { areRelated } from '../proposals/related.ts'
 import type { StageStart } from './audiences/audience.ts'
 import type { Audiences } from './audiences/audiences.ts'
 

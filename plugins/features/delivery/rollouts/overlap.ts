@@ -1,11 +1,11 @@
 /* Relates a rollout to the others that run at the same time. */
+import { areRelated } from '../../../../model/names.ts'
 import {
   isRolling, type ProposalEvent, type ProposalRecord,
 } from '../../../../model/proposal-record.ts'
 import { hasStarted, labelOf, type Stage } from '../../../../model/rollout-record.ts'
 import type { Database } from '../../../../storage/database/database.ts'
 import type { Proposals } from '../../../../storage/rows/proposals.ts'
-import { areRelated } from '../proposals/related.ts'
 import type { RolloutContext } from './context.ts'
 
 /** A rollout waits at most this long for another one, which can belong to another team. */

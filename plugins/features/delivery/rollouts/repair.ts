@@ -5,14 +5,14 @@
 import type { FastifyRequest } from 'fastify'
 import { groupBy } from '../../../../lib/group-by.ts'
 import { Slices } from '../../../../lib/pacing/slices.ts'
-import { isWithin } from '../../../../model/names.ts'
+import { areRelated, isWithin } from '../../../../model/names.ts'
 import { isRolling, type ProposalRecord } from '../../../../model/proposal-record.ts'
 import type { Operation, WriteDraft } from '../../../../model/types.ts'
 import type { Database } from '../../../../storage/database/database.ts'
 import { readProposalContent } from '../../../../storage/read/proposals.ts'
 import { collectionNames, type Catalog } from '../../../../storage/rows/catalog.ts'
 import { isSourceOf } from '../../../../storage/rows/sources.ts'
-import { areRelated, dependsOn } from '../proposals/related.ts'
+import { dependsOn } from '../proposals/related.ts'
 
 /** A key with its collection and the name of its tenant. */
 type KeyPath = Required<Pick<Operation, 'tenant' | 'collection' | 'key'>>

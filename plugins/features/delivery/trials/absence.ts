@@ -1,5 +1,6 @@
 /* Decides whether a rollout waits for a program of which no process runs. */
 import { failureMs } from '../../../../model/verdict/states.ts'
+import { hasEnded } from '../../../../model/verdict/types.ts'
 import type { Member } from '../consumers/members.ts'
 import { missingMs, openingMs } from '../consumers/process-list.ts'
 import { hasReportedCrash, type ReachedProgram } from './programs.ts'
@@ -35,19 +36,22 @@ export function expectsProcess (
   if (program.opening.some(({ head }) => now < head.startedAt + openingMs)) return true
 
   const heads = [...program.units.values()].map(({ head }) => head)
-  const lastStart = heads.reduce((last, head) => Math.max(last, head.startedAt), -Infinity)
-  return heads.some((head) => {
-    const { end } = head
-    if (end === undefined || head.isOpening || head.isSpare || head.revoked) return false
-    if (end.how === 'missing' || now < end.awaitedUntil) return true
-    // A later process has replaced it, and decides instead.
-    if (lastStart > end.at) return false
-    const lifeMs = end.at - head.startedAt
+  const starts = heads.map((head) => head.startedAt).sort((a, b) => a - b)
+  const ended = heads.filter(hasEnded).filter((head) => (
+    !head.isOpening && !head.isSpare && !head.revoked))
+  if (ended.some(({ end }) => end.how === 'missing' || now < end.awaitedUntil)) return true
+
+  // Later processes have replaced the other ones.
+  const last = ended.filter(({ end }) => end.at >= starts.at(-1)!)
+  return last.some((head) => {
+    const { end, probe } = head
     // A supervisor restarts a service soon. A short run was probably a job.
     const isKnownEnd = end.how === 'left' || hasReportedCrash(head)
-    if (isKnownEnd) return lifeMs >= failureMs && now < end.at + failureMs
+    if (isKnownEnd) return end.at - head.startedAt >= failureMs && now < end.at + failureMs
     // A protected service probably still serves from its copy, so its time stops at the start.
-    const isService = isProtected && lifeMs >= silenceMs
-    return (isService ? startedAt : now) < end.quietSince + silenceMs
+    const isService = end.at - starts[0]! >= silenceMs && (probe !== undefined || last.length > 1)
+    if (isProtected && isService) return startedAt < end.quietSince + silenceMs
+    // Readers that keep coming and vanishing must not renew the long wait.
+    return now < end.quietSince + (head.startedAt <= startedAt ? silenceMs : failureMs)
   })
 }

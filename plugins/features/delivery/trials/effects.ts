@@ -1,5 +1,6 @@
+import { areRelated } from '../../../../model/names.ts'
 import {
-  isRolling, isWithdrawing, type ProposalContent,
+  isRolling, isWithdrawing, operationOf, type ProposalContent,
 } from '../../../../model/proposal-record.ts'
 import type { Protection } from '../../../../model/protection.ts'
 import { isSealed } from '../../../../model/sealed/format.ts'
@@ -13,8 +14,6 @@ import { readProposalContent } from '../../../../storage/read/proposals.ts'
 import type { TenantNode } from '../../../../storage/rows/catalog.ts'
 import { headOf, type StoredChange } from '../../../../storage/rows/change.ts'
 import { asOfNow } from '../../../../storage/rows/guards.ts'
-import { areRelated } from '../proposals/related.ts'
-import { operationOf } from '../proposals/step-writes.ts'
 
 /** The changes that a reader gets. Null if they are too large for a trial. */
 export type Reach = {

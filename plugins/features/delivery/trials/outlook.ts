@@ -61,7 +61,7 @@ export class Outlook {
     rows.sort((a, b) => precedence.indexOf(a.cause) - precedence.indexOf(b.cause))
     // A job can have the name of a service.
     const groups = groupBy(rows, ({ program }) => `${program.sample.isJob} ${program.id}`)
-    this.#rows = [...groups.values()].map((own) => own[0]!)
+    this.#rows = [...groups.values()].map((own) => own[0]!).sort(byImportance)
   }
 
   /** The results before the last write. */
@@ -100,8 +100,9 @@ export class Outlook {
 
   /** Returns a tenant that requires a trial, and has no such program. */
   #findUnmet (tries: (row: Row) => boolean): string | undefined {
-    const met = tenantsAbove(this.#rows.filter((row) => row.isProtected && tries(row)))
-    const { protections } = this.#view.write
+    const { protections, required } = this.#view.write
+    const counts = ({ program }: Row): boolean => program.members.some((each) => required.has(each))
+    const met = tenantsAbove(this.#rows.filter((row) => tries(row) && counts(row)))
     const unmet = protections.find(({ tenant, requireTrial }) => requireTrial && !met.has(tenant))
     return unmet?.tenant
   }
@@ -114,7 +115,7 @@ export class Outlook {
     const ofTenants = this.#unreadTenants().map((tenant): ProgramResult => (
       { tenant, result: 'untried', cause: 'no-reader' }))
     const visible = ofPrograms.filter(({ tenant }) => this.#isVisible(tenant))
-    return listResults([...visible, ...ofTenants])
+    return listResults([...ofTenants, ...visible])
   }
 
   /** The programs of an unprotected tenant, such as staging, say nothing about a protected one. */
@@ -122,7 +123,13 @@ export class Outlook {
     const { protections, tenants } = this.#view.write
     if (protections.length + this.#rows.length === 0) return tenants
     const read = tenantsAbove(this.#rows.filter((row) => row.isProtected))
-    return protections.map(({ tenant }) => tenant).filter((tenant) => !read.has(tenant))
+    const tops = new Set(protections.map(({ tenant }) => tenant))
+    const isInReadTop = (tenant: string): boolean => (
+      read.has(lineOf(tenant).find((name) => tops.has(name)) ?? ''))
+    // One write can change several services of a protected tenant.
+    const reached = tenantsAbove(this.#rows)
+    const services = tenants.filter((tenant) => isInReadTop(tenant) && !reached.has(tenant))
+    return [...[...tops].filter((tenant) => !read.has(tenant)), ...services]
   }
 
   /** The readers of a rollout have rights for the names at its start. */
@@ -135,7 +142,7 @@ export class Outlook {
     const { part, now } = this.#view
     const { places, free, untried, sample } = program
     const isInRing = isStaged || lineOf(sample.tenant).some((name) => this.#laterRings.has(name))
-    const needsNoTrial = isInRing && untried.some(({ cause }) => cause !== 'unwell')
+    const needsNoTrial = isInRing && untried.some(isWell)
     const held = places.filter((place) => !isAbandoned(place, now))
     const canTry = held.length + free.length > 0 || needsNoTrial
     const cause = this.#causeOf(program, isProtected, canTry)
@@ -162,6 +169,13 @@ export class Outlook {
   }
 }
 
+/** Lists are cut, and the readers of another tenant must not push a protected service out. */
+function byImportance (a: Row, b: Row): number {
+  const keyOf = ({ isProtected, program: { sample } }: Row): string => (
+    `${isProtected ? 0 : 1}${sample.isJob ? 1 : 0}${sample.tenant}\n${sample.name}`)
+  return keyOf(a) < keyOf(b) ? -1 : 1
+}
+
 /** A controller says goodbye for a deleted workload, and reports an inactive one as a job. */
 function isReleased ({ members }: ReachedProgram): boolean {
   return members.every(({ isWorkload, isSpare, end }) => (isWorkload ?? isSpare) && end?.by)
@@ -173,15 +187,19 @@ function causeOfRunning ({ untried }: ReachedProgram, lacksKey: boolean, now: nu
   if (mayRecover) return 'unready'
   if (untried.some(({ cause }) => cause === 'too-large')) return 'too-large'
   if (lacksKey) return 'sealed'
-  const well = untried.find(({ cause }) => cause === 'library')
+  const well = untried.find(isWell)
   if (well === undefined) return 'failing'
   return well.member.isWorkload ? 'no-canary' : 'no-trials'
 }
 
-function causeOfEnded ({ members, wasCrashing }: ReachedProgram): ResultCause {
+function isWell ({ member, cause }: ReachedProgram['untried'][number]): boolean {
+  return cause !== 'unwell' && !member.wasUnwell
+}
+
+function causeOfEnded ({ members }: ReachedProgram): ResultCause {
   const last = members.reduce((a, b) => b.reportedAt > a.reportedAt ? b : a)
   if (last.end?.how === 'left') return 'stopped'
-  return wasCrashing || hasReportedCrash(last) ? 'failing' : 'silent'
+  return hasReportedCrash(last) ? 'failing' : 'silent'
 }
 
 function isBlocking (cause: ResultCause): boolean {

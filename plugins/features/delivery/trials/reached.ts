@@ -4,6 +4,7 @@ import {
 import type { Trial } from '../../../../model/trial.ts'
 import type { Database } from '../../../../storage/database/database.ts'
 import { collectionNames } from '../../../../storage/rows/catalog.ts'
+import { Guards } from '../../../../storage/rows/guards.ts'
 import { scopeOf, type Scope } from '../consumers/inquiries.ts'
 import type { Member, Members } from '../consumers/members.ts'
 import { groupBy } from '../../../../lib/group-by.ts'
@@ -17,6 +18,9 @@ export interface ViewContext {
   /** The time of the cluster, in milliseconds since 1970. */
   time: () => number
 }
+
+type Readers = Pick<TrialFacts, 'members' | 'oversized'> &
+  Pick<WriteFacts, 'staged' | 'unopened' | 'required'>
 
 /** Asks all nodes for the processes whose values a write would change. */
 export async function viewOf (
@@ -34,12 +38,33 @@ export async function viewOf (
   const time = context.time()
 
   const record = database.proposals.byId.get(rollout.id)
-  const overrides = overridesOf(database, record)
+  const readers = found.members.filter((member) => !isRetired(member))
+  const { members, oversized, ...kinds } =
+    await sortReaders(database, effect, readers, overridesOf(database, record))
+  const pathOf = (id: number): number[] => catalog.tenantById(id)?.path ?? []
+  const write: WriteFacts = {
+    tenants: effect.tenants,
+    protections: await effect.protections(),
+    startedAt: found.now - (time - (record?.events.findLast(isStart)?.timestamp ?? time)),
+    ...kinds,
+  }
+  const facts: TrialFacts = { ...found, pathOf, time, members, oversized, write }
+  const view = new TrialView(rollout.id, rollout.trial, facts)
+  const isFirstAttempt = record === undefined || (isRolling(record) && !record.rollout!.retry)
+  if (database.clusterVersion >= 6 && isFirstAttempt) offerRepair(database, view)
+  return view
+}
+
+/** @param overrides see `overridesOf` */
+async function sortReaders (
+  { catalog, settings }: Database, effect: Effect, readers: Member[],
+  overrides: Map<number, Set<string>>
+): Promise<Readers> {
   const members: Member[] = []
   const staged: Member[] = []
   const oversized = new Set<Member>()
   const unopened = new Set<Member>()
-  const readers = found.members.filter((member) => !isRetired(member))
+  const required = new Set<Member>()
   for (const group of groupBy(readers, readerKeyOf).values()) {
     const { tenantId, inherit } = group[0]!
     const reader = catalog.tenantById(tenantId)
@@ -49,7 +74,11 @@ export async function viewOf (
     const overridden = new Set(sources.flatMap((id) => [...overrides.get(id) ?? []]))
     const getsSealed = (name: string): boolean => (
       reach?.sealed.has(name) === true || (overridden.has(name) && effect.sealed.has(name)))
+    const protection = Guards.of(settings)?.protections.nearest(catalog, reader)
+    const needTrial = new Set([...reach?.collections ?? [], ...overridden]
+      .filter((name) => protection?.requireTrial && !protection.exempt.includes(name)))
     for (const member of group) {
+      if (readsAny(member, needTrial)) required.add(member)
       if (reach === null) oversized.add(member)
       if (member.keepsSealed?.some(getsSealed)) unopened.add(member)
       // Differences that were too large to read can be in any collection.
@@ -57,20 +86,7 @@ export async function viewOf (
       else if (readsAny(member, overridden)) staged.push(member)
     }
   }
-
-  const pathOf = (id: number): number[] => catalog.tenantById(id)?.path ?? []
-  const write: WriteFacts = {
-    tenants: effect.tenants,
-    protections: await effect.protections(),
-    startedAt: found.now - (time - (record?.events.findLast(isStart)?.timestamp ?? time)),
-    staged,
-    unopened,
-  }
-  const facts: TrialFacts = { ...found, pathOf, time, members, oversized, write }
-  const view = new TrialView(rollout.id, rollout.trial, facts)
-  const isFirstAttempt = record === undefined || (isRolling(record) && !record.rollout!.retry)
-  if (database.clusterVersion >= 6 && isFirstAttempt) offerRepair(database, view)
-  return view
+  return { members, oversized, staged, unopened, required }
 }
 
 /** Returns the names of the collections with overrides of a rollout, by the id of their ring. */

@@ -4,9 +4,7 @@
  */
 import type { Database } from '../../../../storage/database/database.ts'
 import { silenceMs } from './absence.ts'
-import {
-  hasReportedCrash, isReadyWith, isRunning, type ReachedProgram, type Unit,
-} from './programs.ts'
+import { hasReportedCrash, type ReachedProgram, type Unit } from './programs.ts'
 import { isProtected } from './stage-scope.ts'
 import type { TrialView } from './trial-view.ts'
 
@@ -17,7 +15,7 @@ import type { TrialView } from './trial-view.ts'
 export function offerRepair (database: Database, view: TrialView): void {
   const all = [...view.programs, ...view.stagedPrograms]
   const protectedOnes = all.filter((program) => isProtected(database, program))
-  const decisive = protectedOnes.length > 0 ? protectedOnes : all
+  const decisive = view.write.protections.length > 0 ? protectedOnes : all
   if (decisive.some(({ places, free }) => places.length + free.length > 0)) return
 
   for (const program of decisive) {
@@ -28,24 +26,6 @@ export function offerRepair (database: Database, view: TrialView): void {
     program.isRepairing = true
     return
   }
-}
-
-/** Passes the place to a running process, or ends the repair. Returns true after a change. */
-export function continueRepair (program: ReachedProgram, part: string): boolean {
-  const { unit } = program.places[0]!
-  const hasRecovered = isRunning(unit) && isReadyWith(unit!.head, part)
-  if (hasRecovered || unit?.head.refused.includes(part)) {
-    program.isRepairing = false
-    return true
-  }
-  if (isRunning(unit)) return false
-  // A process that has become healthy with the committed values keeps them.
-  const unwell = program.untried.flatMap(({ member }) => program.units.get(member.pick!) ?? [])
-  const starting = program.free.filter(({ head }) => head.startedAt > (unit?.head.end!.at ?? 0))
-  const [next] = [...program.opening, ...starting, ...unwell]
-  if (next === undefined) return false
-  program.places = [{ picks: [next.pick], unit: next }]
-  return true
 }
 
 /** Only reports count, because an undeclared job can look like a crash loop. */

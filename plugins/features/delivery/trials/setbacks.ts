@@ -3,6 +3,7 @@ import type { Setback } from '../../../../model/rollout/facts.ts'
 import { partsOf } from '../../../../model/trial.ts'
 import type { Findings, Verdict } from '../../../../model/verdict/types.ts'
 import type { Member } from '../consumers/members.ts'
+import { silenceMs } from './absence.ts'
 import { unreadyOutliersOf } from './outliers.ts'
 import type { ReachedProgram } from './programs.ts'
 import { hasLeft, hasWorkedIn, isAbandoned, showsHarm } from './succession.ts'
@@ -114,10 +115,12 @@ function hasEndedNormally (program: ReachedProgram, part: string): boolean {
   if (free.length === 1 && !free[0]!.head.isSpare && !hasWorked(program, part)) return false
   if (isScaledToZero || baseline.saysGoodbye === true) return true
   return places.every(({ unit }) => {
-    const { end, trial, isSpare } = unit!.head
+    const { end, trial, isSpare, probe, startedAt } = unit!.head
     if (isSpare === true && end!.by === 'request') return true
     // If others stay, only a request explains why a canary has left.
-    return trial !== undefined && (end!.by === 'request' || free.length === 0)
+    if (trial === undefined || (end!.by !== 'request' && free.length > 0)) return false
+    const mayBeJob = probe === undefined && end!.at - startedAt < silenceMs
+    return end!.by === 'request' || mayBeJob || hasWorked(program, part)
   })
 }
 

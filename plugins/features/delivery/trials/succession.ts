@@ -212,3 +212,21 @@ function occupy (program: ReachedProgram, place: TrialPlace, unit: Unit): void {
   const list = unit.head.isOpening ? program.opening : program.free
   list.splice(list.indexOf(unit), 1)
 }
+
+/** Passes the place of a repair to a running process, or ends it. True after a change. */
+export function continueRepair (program: ReachedProgram, part: string): boolean {
+  const { unit } = program.places[0]!
+  const hasRecovered = isRunning(unit) && isReadyWith(unit!.head, part)
+  if (hasRecovered || unit?.head.refused.includes(part)) {
+    program.isRepairing = false
+    return true
+  }
+  if (isRunning(unit)) return false
+  // A process that has become healthy with the committed values keeps them.
+  const unwell = program.untried.flatMap(({ member }) => program.units.get(member.pick!) ?? [])
+  const starting = program.free.filter(({ head }) => head.startedAt > (unit?.head.end!.at ?? 0))
+  const [next] = [...program.opening, ...starting, ...unwell]
+  if (next === undefined) return false
+  program.places = [{ picks: [next.pick], unit: next }]
+  return true
+}

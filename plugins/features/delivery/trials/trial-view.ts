@@ -11,8 +11,7 @@ import { staysUnwell, unreadyOutliersOf } from './outliers.ts'
 import {
   reachedProgramsOf, isRunning, type ReachedProgram, type Reached, type TrialPlace, type Unit,
 } from './programs.ts'
-import { continueRepair } from './repair-trial.ts'
-import { awaitVictims, fillWithSuccessors, moveTrial } from './succession.ts'
+import { awaitVictims, continueRepair, fillWithSuccessors, moveTrial } from './succession.ts'
 
 export interface WriteFacts {
   /** The names of the changed tenants. */
@@ -25,6 +24,8 @@ export interface WriteFacts {
   staged: Member[]
   /** The processes that get a sealed value which they cannot open. */
   unopened: ReadonlySet<Member>
+  /** Those that get a value for which their own protection requires a trial. */
+  required: ReadonlySet<Member>
 }
 
 export interface TrialFacts extends Members, Reached {

@@ -56,5 +56,6 @@ export const attempts = [
     await script.after('stage-passed', 8)
     script.end('picked', 'left')
     await script.after('retried', 10)
+    script.launch(parent, 1)
   }),
 ]

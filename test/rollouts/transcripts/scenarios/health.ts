@@ -81,7 +81,7 @@ export const health = [
     await script.after('stage-passed')
     script.delay('health', 1000)
   }),
-  scenario('the waves after a ring have no check', {
+  scenario('the check of a ring continues through the waves', {
     processes: { [canary]: 1, [parent]: 4 },
   }, async (script) => {
     await script.start('canary:10:errors')

@@ -14,7 +14,7 @@ import type { Database } from '../../../../../storage/database/database.ts'
 import type { Member } from '../../consumers/members.ts'
 import { findDoubtful, hasRecovered } from '../../trials/outliers.ts'
 import { Outlook } from '../../trials/outlook.ts'
-import type { ReachedProgram } from '../../trials/programs.ts'
+import { countSpares, type ReachedProgram } from '../../trials/programs.ts'
 import { setbackOf } from '../../trials/setbacks.ts'
 import { cheapProgramsOf, programsOfStage } from '../../trials/stage-scope.ts'
 import type { TrialView } from '../../trials/trial-view.ts'
@@ -111,7 +111,7 @@ export class TrialAudience implements Audience {
   }
 
   /**
-   * Returns true if a stage has ended without a protected program, and one can try the values now.
+   * Returns true if a stage has ended without a protected program that can try the values now.
    * A program that comes and goes must not repeat it for ever.
    */
   mustRepeat (stage: Stage): boolean {
@@ -120,7 +120,10 @@ export class TrialAudience implements Audience {
     if (!isTrialStage(stage) || starts.length >= stageStartsMax) return false
     const own = this.#view.programs.filter((program) => (
       !this.#cheap.has(program) && this.#isFor(stage, program.sample.tenantId)))
-    return own.every(({ places }) => places.length === 0) && own.some(({ free }) => free.length > 0)
+    const missed = own.filter(({ places }) => places.length === 0)
+    // A single process takes part in a stage only if no other program does.
+    const sizeMin = missed.length === own.length ? 1 : 2
+    return missed.some(({ free }) => free.length >= sizeMin || countSpares(free) > 0)
   }
 
   /** Describes a process for the record. */
