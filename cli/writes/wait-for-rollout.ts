@@ -61,7 +61,7 @@ export async function waitForRollout (wait: RolloutWait): Promise<RolloutDetails
       if (isRejection(result, 'PROPOSAL_NOT_FOUND')) await assertNoPlainProposal(call, id)
       const isFinal = isPermanent(result) || await hasLostCredentials(result, url)
       if (isFinal && last === undefined) explainOldNode('rollouts')(result)
-      const isUnreachable = !wait.isKnown && last === undefined && elapsedMs >= firstResponseMs
+      const isUnreachable = last === undefined && elapsedMs >= firstResponseMsOf(wait)
       if (isFinal || isUnreachable || isLate) throw lostContact(id, last, result)
       progress.showFailure(result)
     } else {
@@ -76,6 +76,10 @@ export async function waitForRollout (wait: RolloutWait): Promise<RolloutDetails
     }
     await sleep(Math.min(pollMs, seconds * 1000 - elapsedMs))
   }
+}
+
+function firstResponseMsOf ({ isKnown }: RolloutWait): number {
+  return isKnown ? Infinity : firstResponseMs
 }
 
 function readRollout (call: Call, id: number): Promise<RolloutDetails | Error> {

@@ -94,7 +94,8 @@ export function fillWithSuccessors (
     if (program.places.length > 1) return false
     const ended = place.unit!.head
     const { how, reason, at } = ended.end!
-    const isLastHealthy = unit.head.startedAt < at - noticeMs && program.free.length < 2
+    const hasServed = unit.head.startedAt < Math.max(at - noticeMs, now - failureMs)
+    const isLastHealthy = hasServed && program.free.length < 2
     if (isLastHealthy && !isReadyWith(ended, part)) return true
     // A silent canary may hang or be cut off with the values, while a deploy adds other hosts.
     const isSilent = how === 'lost' && reason === undefined && !isAbandoned(place, now)
