@@ -11,6 +11,7 @@ export const blockingCauses = {
   disconnected: 'its instances have lost their connection, or are restarting',
   'controller-away': 'its controller does not report',
   unready: 'its instances are not ready',
+  repairing: 'it was failing, and its canary has not recovered with the change yet',
   'cannot-start': 'its canary cannot start',
   'too-large': 'its values would change by more than 8 MiB',
 }
@@ -20,7 +21,8 @@ export const passingCauses = {
   job: 'it is a job or an inactive workload, and gets the change at its next start',
   'no-trials': 'it takes no trials, as under "run --signal" or with an old library',
   'no-canary': 'its workload has no canary, and gets only a rolling update',
-  sealed: 'it cannot open a sealed value; it needs --unseal, or a Secret under the controller',
+  sealed: 'it cannot open a sealed value: it gets ciphertext without --unseal, ' +
+    'and nothing in a ConfigMap',
   failing: 'it was already failing',
   stopped: 'all its instances have stopped',
   silent: 'its instances no longer report',

@@ -1,7 +1,7 @@
 /* Says how a rollout would run. Readers choose the names of programs, so callers must show all texts as plain text. */
 import { countText, numberText } from '../lib/amounts.ts'
 import type { StageRequest } from '../model/rollout-record.ts'
-import { resultWarnings } from './program-results.ts'
+import { resultWarnings, subjectOf } from './program-results.ts'
 import type { Forecast } from './responses.ts'
 import { programText } from './rollout-progress.ts'
 
@@ -79,7 +79,9 @@ function warningsOf (forecast: Forecast, noun: Noun): string[] {
   if (partial.length > 0) {
     warnings.push(`Only the last write reaches ${countText(instancesOf(partial), 'further instance')} of ${namesOf(partial)}.`)
   }
-  const single = programs.filter(({ hasCanary }) => !hasCanary)
+  const withCause = results?.programs.filter(({ cause }) => cause !== undefined) ?? []
+  const named = new Set([...partial.map(programText), ...withCause.map(subjectOf)])
+  const single = programs.filter((program) => !program.hasCanary && !named.has(programText(program)))
   const warnOfSingle = (group: Forecast['programs'], effect: string): void => {
     const subject = group.length === 1 ? '1 program' : `each of ${countText(group.length, 'program')}`
     if (group.length > 0) warnings.push(`The only instance of ${subject} ${effect}: ${namesOf(group)}.`)

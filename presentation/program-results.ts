@@ -42,5 +42,5 @@ export function resultWarnings ({ programs, counts, unmet }: ShownResults): stri
   if (omitted > 0) warnings.push(`${countText(omitted, 'more program')} without a trial.`)
   if (unmet === undefined) return warnings
   return [...warnings, `${unmet} requires a trial, so the rollout pauses until a program there ` +
-    'can try the change. To store it untried, use "rollouts finish".']
+    'can try the change, and aborts after ten minutes. To store it anyway, use "rollouts finish".']
 }

@@ -109,7 +109,7 @@ function findFailure (record: ProposalRecord, facts: LookFacts, memory: Memory):
   const { setback, judged, authorRefusal } = facts
   if (setback !== null) {
     const failure = failureOf(setback.verdict, record)
-    return { ...failure, reason: `${failure.reason}; ${setback.explanation}` }
+    return { ...failure, reason: `${failure.reason.replace(/\.$/, '')}; ${setback.explanation}` }
   }
   const bad = judged.find(({ verdict }) => endsStage(verdict))
   if (bad !== undefined) return failureOf(bad.verdict, record)

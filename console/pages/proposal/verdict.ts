@@ -1,4 +1,5 @@
 import { exposureText, isCaught } from '../../../presentation/caught.ts'
+import { resultWarnings } from '../../../presentation/program-results.ts'
 import { countsOf, returningText, triedText, workloadsOf } from '../../../presentation/rollout-progress.ts'
 import type { Caller, ProposalEffects } from '../../../presentation/responses.ts'
 import { patternCovers } from '../../../model/tenant-pattern.ts'
@@ -78,13 +79,15 @@ function openSituation (proposal: Proposal, effects: ProposalEffects | undefined
 }
 
 function appliedSituation (proposal: Proposal): Situation {
-  const { approver, isWatched, verdict } = proposal
+  const { approver, isWatched, verdict, results } = proposal
+  const [first, ...others] = results === undefined ? [] : resultWarnings(results)
+  const fact = others.length === 0 ? first : `${first} The results below name the others.`
   const approval = approver === undefined ? 'It needed no approval.' : `Approved by ${approverText(proposal)}.`
   if (isWatched === true) return { headline: 'Watching the last write', advice: `${approval} The cluster undoes the write if it harms the instances.` }
   const headlines = { good: 'Applied', bad: 'Applied, but harmful', unknown: 'Applied, but not confirmed' }
   const { result = 'good', summary } = verdict ?? {}
   const advice = result === 'good' ? approval : `${approval} The cluster will not undo this write by itself, so check its instances.`
-  return { headline: headlines[result], reason: summary || undefined, advice }
+  return { headline: headlines[result], fact, reason: summary || undefined, advice }
 }
 
 /** Says what an approval causes. */
@@ -111,7 +114,7 @@ function canApprove ({ admin, write, approve = [] }: Caller, tenant: string): bo
 
 function pauseAdvice ({ actions, pauseCause }: Proposal): string {
   if (pauseCause === 'other-rollout') return 'It continues by itself after the other rollout.'
-  if (pauseCause === 'untried') return 'It continues when a program can try the change. To store it untried, finish the rollout.'
+  if (pauseCause === 'untried') return 'It continues when a program can try the change, and aborts after ten minutes. To store it untried, finish the rollout.'
   if (pauseCause === 'recovering') return 'It continues when the programs have recovered.'
   const kept = 'The canaries keep the new values, and the time does not count.'
   // The node offers a pause during a pause only if no person holds the rollout.

@@ -236,3 +236,14 @@ test('is not held up by staging that is broken, or whose readers keep vanishing'
   }
   t.equal(await site.end(), 'completed', site.story)
 })
+
+test('lets a canary that was never ready exit before its successor gets the change', async (t) => {
+  const { site, web } = await siteWith(3)
+  web.harm = { kind: 'unready', afterMs: 0 }
+  await site.start()
+  await site.pass(5)
+  web.deploy([web.canary!])
+  await site.pass(30)
+  t.strictSame([web.exposed.size, web.canary], [1, undefined])
+  t.equal(await site.end(), 'aborted')
+})

@@ -31,3 +31,7 @@ test('completes good changes without a person', async (t) => {
 test('aborts bad changes, and spares the last healthy instance', async (t) => {
   t.strictSame(wrongOf(await runsOf('bad', 25), 'aborted'), [])
 })
+
+test('spares the last healthy instance if another program causes the second attempt', async (t) => {
+  t.strictSame(wrongOf([await runModel(208, 'bad')], 'aborted'), [])
+})

@@ -49,7 +49,7 @@ export function expectsProcess (
     const isKnownEnd = end.how === 'left' || hasReportedCrash(head)
     if (isKnownEnd) return end.at - head.startedAt >= failureMs && now < end.at + failureMs
     // A protected service probably still serves from its copy, so its time stops at the start.
-    const isService = end.at - starts[0]! >= silenceMs && (probe !== undefined || last.length > 1)
+    const isService = end.at - starts[0]! >= failureMs && (probe !== undefined || last.length > 1)
     if (isProtected && isService) return startedAt < end.quietSince + silenceMs
     // Readers that keep coming and vanishing must not renew the long wait.
     return now < end.quietSince + (head.startedAt <= startedAt ? silenceMs : failureMs)

@@ -24,14 +24,15 @@ interface Row {
 
 /** The processes of one program can have several owners. The first of their causes counts. */
 const precedence: Array<Row['cause']> = [
-  'controller-away', 'cannot-start', 'sealed', undefined, 'too-large', 'unready', 'disconnected',
-  'no-canary', 'no-trials', 'job', 'failing', 'silent', 'stopped',
+  'controller-away', 'repairing', 'cannot-start', 'sealed', undefined, 'too-large', 'unready',
+  'disconnected', 'no-canary', 'no-trials', 'job', 'failing', 'silent', 'stopped',
 ]
 
 const pauseCauses: Partial<Record<ResultCause, PauseCause>> = {
   disconnected: 'incomplete-list',
   'controller-away': 'incomplete-list',
   unready: 'recovering',
+  repairing: 'recovering',
   'cannot-start': 'no-confirmation',
   'too-large': 'untried',
 }
@@ -158,7 +159,7 @@ export class Outlook {
     const { members, places, untried, sample } = program
     if (sample.isJob) return 'job'
     if (lacksController(program, { now, startedAt })) return 'controller-away'
-    if (program.isRepairing && places.length > 0) return 'unready'
+    if (program.isRepairing && places.length > 0) return 'repairing'
     const isBlocked = places.some(({ unit }) => !unit?.head.end && unit?.head.probe?.blocked)
     if (isBlocked) return 'cannot-start'
     const lacksKey = members.some((member) => member.end === undefined && unopened.has(member))

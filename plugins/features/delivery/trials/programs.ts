@@ -233,9 +233,11 @@ function hasFailures (
   members: Member[], since: number, { lifeMs }: ReachedProgram['baseline']
 ): boolean {
   function hasFailed (member: Member): boolean {
-    const { end, probe } = member
+    const { end, probe, trialEndedAt = -Infinity } = member
     // The probes of two processes notice an outage at different times.
-    if (end === undefined) return probe !== undefined && probe.unreadyAt > since - failureMs
+    // A failure during an earlier trial has its own cause.
+    const countsFrom = Math.max(since - failureMs, trialEndedAt)
+    if (end === undefined) return probe !== undefined && probe.unreadyAt > countsFrom
     const isUnusualLoss = end.how === 'lost' && (lifeMs === undefined || isCrash(member))
     return end.at > since && (end.how === 'failed' || isUnusualLoss)
   }

@@ -6,7 +6,7 @@ import type { Member } from '../consumers/members.ts'
 import { silenceMs } from './absence.ts'
 import { unreadyOutliersOf } from './outliers.ts'
 import type { ReachedProgram } from './programs.ts'
-import { hasLeft, hasWorkedIn, isAbandoned, showsHarm } from './succession.ts'
+import { hasLeft, hasWorkedIn, isAbandoned, mayBeVictim, showsHarm } from './succession.ts'
 import type { TrialView } from './trial-view.ts'
 
 const atOnce = { bakeMs: 0, watchedMs: 0 }
@@ -134,7 +134,11 @@ function endedCanaryOf ({ places, sample }: ReachedProgram): Findings {
 
 /** Returns, by program, the number of well processes that a retry waits for. */
 function awaitsOf (view: TrialView, programs: ReachedProgram[]): Record<string, number> {
-  return Object.fromEntries(programs.map((each) => [each.id, awaitedCountOf(each, view)]))
+  // Another program can cause the retry before the loss of a canary has decided anything.
+  const weakened = view.judged.filter(({ places, free }) => free.length === 1 &&
+    places.some(({ unit }) => unit !== undefined && mayBeVictim(unit.head, view.part!)))
+  const awaited = [...programs, ...weakened]
+  return Object.fromEntries(awaited.map((each) => [each.id, awaitedCountOf(each, view)]))
 }
 
 function awaitedCountOf (program: ReachedProgram, { now, part }: TrialView): number {

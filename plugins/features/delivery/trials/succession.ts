@@ -89,27 +89,14 @@ export function fillWithSuccessors (
     return isNew && program.free.some((other) => other !== unit)
   }
 
-  /** Only for the sole canary of a program, because the values have then worked nowhere else. */
-  function spreadsHarm (place: TrialPlace, unit: Unit): boolean {
-    if (program.places.length > 1) return false
-    const ended = place.unit!.head
-    const { how, reason, at } = ended.end!
-    const hasServed = unit.head.startedAt < Math.max(at - noticeMs, now - failureMs)
-    const isLastHealthy = hasServed && program.free.length < 2
-    if (isLastHealthy && !isReadyWith(ended, part)) return true
-    // A silent canary may hang or be cut off with the values, while a deploy adds other hosts.
-    const isSilent = how === 'lost' && reason === undefined && !isAbandoned(place, now)
-    const mayStillRun = isSilent && (ended.probe !== undefined || ended.lacksStream === false)
-    return mayStillRun && hostOf(unit.head) !== hostOf(ended)
-  }
-
   let isChanged = false
   // All successors get their places first, so that none of them stands in for another.
   for (const fits of [isSuccessor, canStandIn]) {
     for (const place of vacant) {
       if (isRunning(place.unit)) continue
       const ended = place.unit!.head
-      const newcomer = [...newcomers].find((unit) => fits(ended, unit) && !spreadsHarm(place, unit))
+      const newcomer = [...newcomers].find((unit) => (
+        fits(ended, unit) && !spreadsHarm(program, unit, part, now)))
       if (newcomer === undefined) continue
       newcomers.delete(newcomer)
       occupy(program, place, newcomer)
@@ -149,6 +136,26 @@ export function hasLeft ({ unit }: TrialPlace): boolean {
 function isVacant ({ unit }: TrialPlace): boolean {
   const end = unit?.head.end
   return end !== undefined && end.how !== 'missing'
+}
+
+/** Returns true if a process must not follow the sole canary of its program yet. */
+function spreadsHarm (
+  { places, free }: ReachedProgram, next: Unit, part: string, now: number
+): boolean {
+  if (places.length > 1 || next.head.isSpare) return false
+  const ended = places[0]!.unit!.head
+  const { how, by, reason, at } = ended.end!
+  if (!isReadyWith(ended, part)) {
+    const isLast = free.every((other) => other === next)
+    const hasServed = next.head.startedAt < Math.max(at - noticeMs, now - failureMs)
+    if (isLast && hasServed) return true
+    // `run` says goodbye at the signal, and its program can need a while to stop.
+    if (!isLast && by === 'request' && now < at + failureMs) return true
+  }
+  // A silent canary may hang or be cut off with the values, while a deploy adds other hosts.
+  const isSilent = how === 'lost' && reason === undefined && !isAbandoned(places[0]!, now)
+  const mayStillRun = isSilent && (ended.probe !== undefined || ended.lacksStream === false)
+  return mayStillRun && hostOf(next.head) !== hostOf(ended)
 }
 
 /** A default name such as `web-7d9f:1:48151623` starts with the host. */
