@@ -6,7 +6,7 @@ import type { SuiteOptions } from './setup.ts'
 const sizes = [[1, 50], [2, 50], [3, 50], [40, 10], [300, 2]] as const
 
 /** The random runs of the tests use lower seeds. */
-const firstSeed = 2001
+const firstSeed = 3001
 
 /** Counts the results of whole rollouts with percentages in a simulation. */
 export async function percentages (options: SuiteOptions): Promise<void> {

@@ -7,7 +7,7 @@ import type { SuiteOptions } from './setup.ts'
 const sizes = [[2, 100], [10, 100], [100, 100]] as const
 
 /** No rule was corrected with these seeds. After such a correction, choose new ones. */
-const firstSeed = 6001
+const firstSeed = 7001
 
 /** Counts the results of rollouts to programs with readiness probes in a simulation. */
 export async function probes (options: SuiteOptions): Promise<void> {

@@ -44,7 +44,8 @@ export class ChangeSender {
     for (const change of changes) listed.push(await withCurrentValue(send, change))
     const reach = await readReach(url, changes)
     if (json) {
-      const object = `{"changes":[${listed.map(toJsonText).join()}]}`
+      const staging = checked?.staging && `,"staging":${JSON.stringify(checked.staging)}`
+      const object = `{"changes":[${listed.map(toJsonText).join()}]${staging ?? ''}}`
       stdout.write(`${withReach(object, reach)}\n`)
     } else {
       const description = listed.map(describeChange).join('') + describeReach(reach)

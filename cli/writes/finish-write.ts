@@ -50,8 +50,8 @@ async function finishSubmission (submitted: Submitted, options: FinishOptions): 
       `Ask a second person to run: changewell proposals approve ${id}\n`)
     return
   }
-  await followRollout(id, options, (revisions) => {
-    if (printsRevisionLater) printRevision({ ...submitted, ...revisions }, options.json)
+  await followRollout(id, options, (applied) => {
+    if (printsRevisionLater) printRevision({ ...submitted, ...applied }, options.json)
   })
 }
 
@@ -61,7 +61,7 @@ async function finishSubmission (submitted: Submitted, options: FinishOptions): 
  * @param onApplied called between the two waits
  */
 async function followRollout (
-  id: number, options: WaitOptions, onApplied?: (revisions: Revisions) => void
+  id: number, options: WaitOptions, onApplied?: (applied: Revisions & { results: unknown }) => void
 ): Promise<void> {
   const { bake, ...withoutBake } = options
   if (options.wait === undefined) {
@@ -79,10 +79,10 @@ async function followRollout (
       '--revert-on-failure applies only to the wait after the rollout.\n')
   }
 
-  const { tenants, previous, revision } =
+  const { tenants, previous, revision, results } =
     await waitForRollout({ url: options.url, id, isKnown: true })
   const revisions = { previous: previous!, revision: revision! }
-  onApplied?.(revisions)
+  onApplied?.({ ...revisions, results })
   await waitForConsumers(withoutBake, { tenant: tenants[0]!, tenants, ...revisions })
   stderr.write(`Rollout ${id} is applied. ${undoHint(revisions.revision)}\n`)
 }

@@ -30,8 +30,8 @@ t.test('lists the programs, and those that have no canary or get no trial', asyn
     '  Program       Instances  5%  25%',
     '  web in acme   40         2   10',
     '  a\\nb in acme  1          0   0',
-    'Warning: The only instance of 1 program tries the change last, after the stages: a\\nb in acme.',
     'Warning: Only the last write reaches instances of old\\u001b[2J in acme.',
+    'Warning: The only instance of 1 program tries the change last, after the stages: a\\nb in acme.',
   ])
 })
 

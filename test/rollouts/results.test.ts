@@ -27,6 +27,8 @@ t.test('shows the same result in the plan, the wait, the details and the audit',
   await (await addWith(fleet, 'backup', { job: true })).leave()
   await changewell(`protect ${tenant} --stages 5%:1s --require-trial`)
   const line = containing(`backup in ${tenant}: untried, because it is a job`)
+  const plan = JSON.parse((await changewell(`put ${fleet.tenant}/env MODE 1 --dry-run --json`)).stdout)
+  matches(t, plan.staging.forecast.results.counts, { untried: 1, pending: 1 })
   const started = await changewell(`put ${fleet.tenant}/env MODE --text new --stages 5%:1s`)
   const waited = await changewell(`rollouts wait ${started.stdout.trim()} --json`)
   const audit = await changewell(`audit ${fleet.tenant}`)
@@ -43,7 +45,9 @@ t.test('keeps exit code 0 for a tenant without programs, unless it requires a tr
   const fleet = await Fleet.create(t, node)
   const { tenant } = fleet
   await changewell(`protect ${tenant} --stages 5%:1s`)
-  matches(t, await changewell(`put ${tenant}/env MODE 1 --wait 60s`), { code: 0, stderr: containing(`${tenant}: untried, because no program`) })
+  matches(t, await changewell(`put ${tenant}/env MODE 1 --wait 60s --json`), {
+    code: 0, stdout: /"revision":\d+,"results":/, stderr: containing(`${tenant}: untried, because no program`),
+  })
 
   matches(t, await changewell(`protect ${tenant} --stages 5%:1s --require-trial`), { stdout: /; requires a trial\n$/ })
   const { stdout, stderr } = await changewell(`put ${tenant}/env MODE 2 --stages 5%:1s`)

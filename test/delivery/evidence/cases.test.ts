@@ -137,7 +137,8 @@ test('makes a second attempt if a canary has left its trial during an outage', a
 
 test('spares the last healthy instance, however the canary ends', async (t) => {
   for (const kind of harms) {
-    for (const afterMs of [0, 5000]) {
+    // The goodbye of a ready canary is a scale-down.
+    for (const afterMs of kind === 'leaves' ? [0] : [0, 5000]) {
       const { site, web } = await siteWith(2)
       const first = [...web.all]
       web.harm = { kind, afterMs }

@@ -5,7 +5,7 @@ import type { Findings, Verdict } from '../../../../model/verdict/types.ts'
 import type { Member } from '../consumers/members.ts'
 import { silenceMs } from './absence.ts'
 import { unreadyOutliersOf } from './outliers.ts'
-import type { ReachedProgram } from './programs.ts'
+import { isReadyWith, type ReachedProgram } from './programs.ts'
 import { hasLeft, hasWorkedIn, isAbandoned, mayBeVictim, showsHarm } from './succession.ts'
 import type { TrialView } from './trial-view.ts'
 
@@ -148,6 +148,7 @@ function awaitedCountOf (program: ReachedProgram, { now, part }: TrialView): num
   // The others may be reconnecting or restarting at this moment.
   const others = unpicked.filter((unit) => !isAbandoned({ unit }, now))
   // A retry must not take the last healthy process of a program that has had more.
-  const isScaleDown = places.every(hasLeft) && hasWorked(program, part!)
+  const isScaleDown = places.every(hasLeft) &&
+    places.some(({ unit }) => isReadyWith(unit!.head, part!))
   return isScaleDown ? 1 : Math.min(2, places.length + others.length)
 }

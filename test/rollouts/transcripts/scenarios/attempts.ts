@@ -56,6 +56,5 @@ export const attempts = [
     await script.after('stage-passed', 8)
     script.end('picked', 'left')
     await script.after('retried', 10)
-    script.launch(parent, 1)
   }),
 ]
