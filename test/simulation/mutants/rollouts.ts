@@ -61,7 +61,7 @@ export const rolloutMutants: readonly Mutant[] = [
     name: 'the undo of a last write overwrites a later write',
     mistake: 27,
     edits: [{ file: 'plugins/features/delivery/rollouts/last-write.ts', find: 'compare: undo.compare,', replace: '' }],
-    seed: 622,
+    seed: 226,
     invariant: 'later writes stay',
   },
   {
@@ -75,7 +75,7 @@ export const rolloutMutants: readonly Mutant[] = [
     name: 'a node that does not respond causes the undo of a last write',
     mistake: 27,
     edits: [{ file: 'model/rollout/decide.ts', find: "if (result === 'bad')", replace: "if (result === 'bad' || guarded.gaps.length > 0)" }],
-    seed: 352,
+    seed: 244,
     invariant: 'result of the watch',
   },
 ]

@@ -24,7 +24,7 @@ export const trialMutants: readonly Mutant[] = [
     name: 'the confirmation of an earlier trial counts',
     mistake: 28,
     edits: [{ file: 'plugins/features/delivery/trials/trial-view.ts', find: 'partsOf(trial).includes(this.part!)', replace: 'trial !== undefined' }],
-    seed: 341,
+    seed: 305,
     invariant: 'confirmed waves',
   },
   {
