@@ -168,11 +168,11 @@ async function lastOf (site: Site, web: Program) {
   return web.all.find((host) => !web.exposed.has(host))!
 }
 
-for (const kind of ['unready', 'crashes'] as const) {
-  test(`aborts if only the last instance fails with the change: ${kind}`, async (t) => {
+for (const [kind, afterMs] of [['unready', 0], ['unready', 15_000], ['crashes', 15_000]] as const) {
+  test(`aborts if only the last instance fails: ${kind} after ${afterMs} ms`, async (t) => {
     const { site, web } = await siteWith(4)
     const last = await lastOf(site, web)
-    last.harm = { kind, afterMs: 15_000 }
+    last.harm = { kind, afterMs }
     t.equal(await site.end(), 'aborted', site.story)
     t.match(site.story, /aborted .*(was unready until it got the earlier values again|keeps crashing)/)
   })

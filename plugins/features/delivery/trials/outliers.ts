@@ -30,8 +30,9 @@ export function unreadyOutliersOf (
   return unready.filter(({ unit }) => {
     const { head } = unit!
     const { unreadyAt } = head.probe!
-    const hasConfirmed = partsOf(head.trial).includes(part)
-    return hasConfirmed && isSoon(head, unreadyAt) && now >= unreadyAt + failureMs
+    // It has never been ready with the values, and its timeout for the start has passed.
+    if (!partsOf(head.trial).includes(part)) return unreadyAt > (head.trialAt ?? Infinity)
+    return isSoon(head, unreadyAt) && now >= unreadyAt + failureMs
   })
 }
 
