@@ -86,7 +86,7 @@ function versionOfStep ({ step }: WriteDraft): number {
 
 function versionOfRollout (rollout: Rollout | undefined): number {
   if (rollout === undefined) return 3
-  if (rollout.results !== undefined) return 6
+  if (hasAny(rollout, 'results', 'expect', 'requests')) return 6
   if (rollout.trial !== undefined && hasAny(rollout.trial, 'repairing', 'returned')) return 6
   if (rollout.withdrawal !== undefined) return 5
   if (hasAny(rollout, 'watchSeconds', 'trial', 'retry')) return 4

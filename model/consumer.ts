@@ -1,4 +1,5 @@
 /** A consumer is a program that reads a tenant, and reports which revision it has applied. */
+import type { RequestCounts } from './requests.ts'
 
 export const consumerStates = ['failed', 'rejected', 'late', 'silent', 'current'] as const
 
@@ -62,6 +63,8 @@ export interface ConsumerReport {
   keepsSealed?: string[]
   /** Absent without a probe. */
   readiness?: Readiness
+  /** Since the start of the process. Absent if it does not count its requests. */
+  requests?: RequestCounts
   /** The process does its work and ends. */
   job?: boolean
   /** A controller reports for all instances of the program. */

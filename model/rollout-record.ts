@@ -1,6 +1,7 @@
 /* The stored part of a rollout, which is a proposal with stages. Its rules are in model/rollout. */
 import type { Exposure } from './exposure.ts'
 import type { Results } from './program-result.ts'
+import type { ProgramRequests, Signal } from './requests.ts'
 import type { Trial } from './trial.ts'
 import type { Baseline, Verdict } from './verdict/types.ts'
 
@@ -70,6 +71,10 @@ export interface Rollout {
   retry?: Retry
   /** Since cluster version 6, from the last write on. */
   results?: Results
+  /** Since cluster version 6: the intended effects on requests, which raise no alarm. */
+  expect?: Signal[]
+  /** Since cluster version 6: the figures as of the last write, or of an abort by the leader. */
+  requests?: ProgramRequests[]
   /** The end of the watch of the last write. */
   outcome?: Pick<Verdict, 'result' | 'summary'>
 }

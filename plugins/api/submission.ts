@@ -3,6 +3,7 @@ import type { FastifyReply } from 'fastify'
 import type { Static } from 'typebox'
 import { Type } from '../../lib/schema-type.ts'
 import { causeTexts, resultNames } from '../../model/program-result.ts'
+import { signals } from '../../model/requests.ts'
 import { rolloutLimits, stageStates } from '../../model/rollout-record.ts'
 import { programsListedMax, untriedCauses } from '../../model/trial.ts'
 import { referenceTo } from '../http/references.ts'
@@ -20,6 +21,11 @@ const stageRequest = Type.Object({
 
 export const stageRequests = Type.Array(stageRequest, { maxItems: rolloutLimits.stages, description: 'The stages, in order.' })
 
+export const expect = Type.Optional(Type.Array(Type.Enum([...signals]), {
+  maxItems: signals.length,
+  description: 'The intended effects of the change on requests, which do not stop its rollout. `failed`: more have a status from 500. `refused`: more have a status from 400. `slow`: more are slow. `idle`: instances get no more requests. Requires cluster version 6.',
+}))
+
 /** The fields of a request that turn its write into a proposal or a rollout. */
 export const submission = {
   propose: Type.Optional(Type.Boolean({
@@ -32,6 +38,7 @@ export const submission = {
   rollout: Type.Optional(Type.Boolean({
     description: 'If the write reaches a protected tenant, starts a rollout with the stages of its protection, and returns 202. Otherwise, the write is direct. A repeated request gets the running rollout. Also requires `read`.',
   })),
+  expect,
 }
 
 export const stage = Type.Object({
@@ -85,6 +92,7 @@ export const forecast = Type.Optional(Type.Object({
     stages: Type.Array(Type.Integer(), { description: 'For each stage, the number of them that have the values during it.' }),
     hasCanary: Type.Boolean({ description: 'False for a program with one instance, which gets the values after the other programs.' }),
     hasProbe: Type.Optional(Type.Boolean({ description: 'False if an instance has no readiness probe, so that only a rejection or an end can fail a stage. Nodes up to 0.4.0 omit this field.' })),
+    hasRequests: Type.Optional(Type.Boolean({ description: 'False if no instance reports request counters, or if the program is in a ring. Failed requests then cannot stop the rollout. Nodes up to 0.5.0 omit this field.' })),
     hasSpare,
   }), { description: `The first ${programsListedMax} running programs that the change reaches.` }),
   programCount: integer('Number of all these programs.'),

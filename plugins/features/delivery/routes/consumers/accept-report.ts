@@ -36,7 +36,7 @@ export function newestRevisionIn ({ revision, rejected }: ReportBody): number {
 export function acceptReport (app: FastifyInstance, request: ReportRequest, tenant: TenantNode): number {
   const { name, instance = '', revision, collections, inherit = false, trial, rejected, stopped, failed } = request.body
   checkCombination(request.body)
-  const { readiness, job, workload, spare, endedBy, keepsSealed } = request.body
+  const { readiness, job, workload, spare, endedBy, keepsSealed, requests } = request.body
   const { reports, recorder } = app.consumers
   const { identity, authored } = app.access.of(request)
   const tokenId = authored.attribution?.tokenId
@@ -53,6 +53,7 @@ export function acceptReport (app: FastifyInstance, request: ReportRequest, tena
   if (trial !== undefined) report.trial = trial
   if (rejected !== undefined) report.rejected = rejected
   if (readiness !== undefined) report.readiness = readiness
+  if (requests !== undefined) report.requests = requests
   if (job === true) report.job = true
   if (workload === true) report.workload = true
   if (spare === true) report.spare = true

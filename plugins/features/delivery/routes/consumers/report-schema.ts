@@ -1,7 +1,7 @@
 import { endCauses } from '../../../../../model/consumer.ts'
 import { collectionBytesMax } from '../../../../../model/names.ts'
 import { Type } from '../../../../../lib/schema-type.ts'
-import { job, readiness, spare, workload } from './reported-health.ts'
+import { job, readiness, requests, spare, workload } from './reported-health.ts'
 
 export const revision = (description: string) => Type.Integer({
   minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description, examples: [3],
@@ -30,6 +30,7 @@ export const reported = {
   }, { additionalProperties: false, description: 'Set until the instance has applied a later revision.' })),
   keepsSealed: collections('The collections whose sealed values the program gets as ciphertext, or not at all. Such a value counts as untried.'),
   readiness,
+  requests,
   job,
   workload,
   spare,

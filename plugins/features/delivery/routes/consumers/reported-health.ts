@@ -18,6 +18,20 @@ export const readiness = Type.Optional(Type.Object({
   description: 'The result of the readiness probe. Absent without a probe.',
 }))
 
+const counter = (description: string, example: number) => Type.Integer({
+  minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description, examples: [example],
+})
+
+export const requestCounts = (description: string) => Type.Object({
+  total: counter('Number of all requests, without probes and scrapes.', 1190),
+  failed: counter('Those with a status from 500.', 2),
+  refused: counter('Those with a status from 400 to 499.', 14),
+  slow: counter('Those that took over a second.', 0),
+}, { additionalProperties: false, description })
+
+export const requests = Type.Optional(requestCounts(
+  'The requests that the instance has served since its start. A rollout compares them with those of the other instances. If a counter falls, the counting starts again.'))
+
 export const job = Type.Optional(Type.Boolean({
   description: 'True if the instance does its work and ends. No rollout picks it, and no write waits for it.',
 }))

@@ -73,6 +73,7 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
       blocked: (record.state === 'open' && authorRefusal(app.access, record)) || undefined,
       skipsSchemas: content.skipsSchemas,
       results: record.rollout?.results,
+      requests: record.rollout?.requests,
       events: record.events.map((event) => renderEvent(request, record, event)),
     }
     return sendJson(reply, jsonBytesWith(fields, { changes: await renderChanges(record, content) }))

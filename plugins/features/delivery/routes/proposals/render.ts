@@ -54,6 +54,7 @@ export function renderProposal (request: FastifyRequest, record: ProposalRecord)
     erasedBy: record.erasure?.identity,
     isWatched: isWatched(record) || undefined,
     returning: picksOf(record.rollout?.withdrawal).size || undefined,
+    expect: record.rollout?.expect,
     failedTenant: last.failedTenant,
     exposure: record.rollout?.exposure,
     verdict: record.rollout?.outcome,

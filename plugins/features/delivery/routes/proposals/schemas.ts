@@ -1,13 +1,14 @@
 import { canariesMax, canaryFailures } from '../../../../../model/exposure.ts'
 import { proposalEventTypes, proposalLimits, proposalStates } from '../../../../../model/proposal-record.ts'
+import { requestsListedMax, signals } from '../../../../../model/requests.ts'
 import { pauseCauses, type PauseCause } from '../../../../../model/rollout-record.ts'
 import { instanceStates, programsListedMax } from '../../../../../model/trial.ts'
 import { verdictResults } from '../../../../../model/verdict/types.ts'
 import { Type } from '../../../../../lib/schema-type.ts'
-import { gaps, hasSpare, program, results, stage, stored } from '../../../../api/submission.ts'
+import { expect, gaps, hasSpare, program, results, stage, stored } from '../../../../api/submission.ts'
 import { messageLimits, type Limits } from '../../../../http/limits.ts'
 import { attribution, changeType, commit, data } from '../../../../http/route-schemas.ts'
-import { job, readiness, spare, workload } from '../consumers/reported-health.ts'
+import { job, readiness, requestCounts, spare, workload } from '../consumers/reported-health.ts'
 import { proposalActions } from '../../proposals/permitted.ts'
 
 const time = (description: string) => Type.String({ format: 'date-time', description })
@@ -36,6 +37,16 @@ const exposure = Type.Object({
     'after a second attempt or a restore, and if a write or a deletion has ended the trial at once.',
 })
 
+const requests = Type.Optional(Type.Array(Type.Object({
+  ...program,
+  with: requestCounts('The requests of the instances with the change, without their first seconds.'),
+  without: requestCounts('The requests of the other instances in the same time. If they had fewer, the requests before the change.'),
+  alarm: Type.Optional(Type.Enum([...signals], { description: 'Set if the instances with the change are worse. The figures are then those of the alarm.' })),
+}), {
+  description: `The first ${requestsListedMax} programs that report request counters. Those with an alarm come first. ` +
+    'A rollout keeps the figures of its last write, and of an abort or an undo that they have caused. Requires cluster version 6.',
+}))
+
 export const reason = Type.String({
   maxLength: proposalLimits.reasonCharacters,
   description: 'Explains the decision to people.',
@@ -61,7 +72,7 @@ const pauseMeanings: Record<PauseCause, string> = {
   'health-unknown': 'the health check has no result',
   'write-failed': 'the next write has failed or timed out, and is retried',
   'other-rollout': 'after an unclear failure, the rollouts for these tenants run one after the other; or instances still have the values of a failed rollout',
-  recovering: 'the instances of a program are not ready, or the second attempt waits until they are back',
+  recovering: 'the instances of a program are not ready, or the second attempt waits until they are back; or their requests were worse, and they recover with the earlier values',
   frozen: 'a tenant that the write reaches is frozen',
   untried: 'a protection requires a trial that no program can make, or the change is too large for one',
 }
@@ -110,6 +121,7 @@ export const proposal = Type.Object({
   erasedBy: Type.Optional(Type.String({ description: 'Identity of that administrator.' })),
   isWatched: Type.Optional(Type.Boolean({ description: 'True while the cluster watches the last write of a rollout, and can still undo it.' })),
   returning: Type.Optional(integer('After an abort or before a second attempt: the number of instances that still have the values, and lose them in waves. Absent if there are none.')),
+  expect,
   failedTenant,
   exposure: Type.Optional(exposure),
   verdict: Type.Optional(Type.Object({
@@ -158,6 +170,7 @@ export const proposalDetails = Type.Object({
   blocked: Type.Optional(Type.String({ description: 'Why an open proposal cannot be applied, if its author has lost the role.' })),
   skipsSchemas: Type.Optional(Type.Boolean({ description: 'True for a revert or an undo, which schemas do not check.' })),
   results,
+  requests,
   events,
   changes: Type.Array(Type.Object({
     type: changeType,
@@ -219,5 +232,6 @@ export const rolloutDetails = Type.Object({
   }), { description: `Only while the rollout runs or is paused: the first ${programsListedMax} programs that the change reaches, in rings or not.` })),
   gaps,
   results,
+  requests,
   events,
 }, { examples: [{ ...example, stages: [], gaps: [], events: [exampleEvent] }] })
