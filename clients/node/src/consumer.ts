@@ -6,6 +6,7 @@ import { assertName, assertTimeout } from './checks.ts'
 import { ConsumerProbe } from './consumer-probe.ts'
 import { Listeners, type Call } from './listeners.ts'
 import type { Readiness } from './readiness.ts'
+import { readCounts, type CountRequests, type RequestCounts } from './request-counts.ts'
 import type { Step } from './step.ts'
 import { TrialHistory } from './trial-history.ts'
 import type { Rejected, Rejection } from './validation.ts'
@@ -39,6 +40,11 @@ export interface ConsumerOptions {
   /** The time in which `ready` must pass after the start or a change. Default: two minutes. */
   readyTimeoutMs?: number | undefined
   /**
+   * Returns the requests that the program has served, or undefined if they are unknown at the moment. A rollout then
+   * compares the instances with a change with the others. Each report calls it, about every five seconds.
+   */
+  requests?: (() => RequestCounts | undefined) | undefined
+  /**
    * For a manual consumer through which a controller reports. The id survives its restarts.
    *
    * @internal
@@ -64,6 +70,7 @@ export interface Report {
   rejected?: Rejected | undefined
   keepsSealed?: readonly string[] | undefined
   readiness?: Readiness | undefined
+  requests?: RequestCounts | undefined
   job?: true | undefined
   workload?: true | undefined
   spare?: true | undefined
@@ -106,6 +113,7 @@ export class Consumer {
   #keepsSealed: readonly string[] = []
   /** The time of the last step or new state. */
   #activeAt = 0
+  #countRequests: CountRequests | undefined
 
   /** @throws TypeError if an option is invalid */
   constructor (options: ConsumerOptions, inherit: boolean, owner: Owner) {
@@ -136,6 +144,7 @@ export class Consumer {
     const role = controlled && { [controlled.role]: true }
     this.#identity = { ...names, collections, inherit: inherit || undefined, job, ...role }
     this.#isManual = options.manual === true
+    if (options.requests !== undefined) this.countRequestsWith(options.requests)
     this.probe = this.#probeOf(options, owner)
     if (this.probe !== null || controlled !== undefined) this.#readiness = { state: 'starting' }
   }
@@ -154,6 +163,21 @@ export class Consumer {
         if (this.setReadiness(readiness) || hasConfirmed) owner.requestReport()
       },
     })
+  }
+
+  /** @throws TypeError if the consumer already has such a function */
+  countRequestsWith (count: CountRequests): void {
+    if (typeof count !== 'function') {
+      throw new TypeError(`The option "consumer.requests" must be a function, but it is ${inspect(count)}`)
+    }
+    if (this.#countRequests !== undefined) {
+      throw new TypeError('The replica already counts requests. Remove "consumer.requests" or "countRequests".')
+    }
+    this.#countRequests = count
+  }
+
+  requests (): RequestCounts | undefined {
+    return this.#countRequests && readCounts(this.#countRequests)
   }
 
   /**

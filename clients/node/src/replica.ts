@@ -16,6 +16,7 @@ import type { Lock, LockOptions } from './lock.ts'
 import { isLasting, ProblemLog } from './problem-log.ts'
 import type { Readiness } from './readiness.ts'
 import { Reporter, type Ending } from './reporter.ts'
+import type { CountRequests } from './request-counts.ts'
 import { RingChoice } from './rings.ts'
 import type { State, Status } from './status.ts'
 import type { Change, Step } from './step.ts'
@@ -162,7 +163,10 @@ export class Replica extends EventEmitter<Events> {
         copyRevision: () => this.#copy.revision,
         requestReport: () => this.#reporter.request(),
       })
-    this.#reporter = new Reporter(http, this.#consumer?.headers ?? {}, () => this.#nextReport())
+    this.#reporter = new Reporter(http, this.#consumer?.headers ?? {}, {
+      next: () => this.#nextReport(),
+      requests: () => this.#consumer?.requests(),
+    })
     const { validate, decrypt } = options
     this.#validation = validate === undefined ? null : new Validation(this.#copy, validate, decrypt)
     this.#file = options.folder === undefined
@@ -457,6 +461,15 @@ export class Replica extends EventEmitter<Events> {
    */
   reportKeepsSealed (collections: readonly string[]): void {
     if (this.#consumer?.setKeepsSealed(collections) === true) this.#reporter.request()
+  }
+
+  /**
+   * Sets `consumer.requests` of an open replica. Has no effect without a consumer.
+   *
+   * @internal
+   */
+  countRequestsWith (count: CountRequests): void {
+    this.#consumer?.countRequestsWith(count)
   }
 
   /**

@@ -3,11 +3,18 @@ import { ChangewellError } from './error.ts'
 import type { Answer, FeedSocket } from './feed-socket.ts'
 import { bodyOf, type Http } from './http.ts'
 import { onNaturalEnd } from './natural-end.ts'
+import type { CountRequests } from './request-counts.ts'
 import { warn } from './warn.ts'
 
 /** Only `run` and `sync` know why their program ends. See docs/internals/readiness.md. */
 export interface Ending {
   endedBy?: 'request' | 'program' | undefined
+}
+
+interface Source {
+  /** Returns the current report, or null while no node confirms the copy. */
+  next: () => { tenantId: string, report: Report } | null
+  requests: CountRequests
 }
 
 type Body = Report & Ending & { stopped?: true, failed?: true }
@@ -31,7 +38,7 @@ const failMsMax = 3000
 export class Reporter {
   readonly #http: Http
   readonly #headers: Record<string, string>
-  readonly #next: () => { tenantId: string, report: Report } | null
+  readonly #source: Source
   /** Ends the current request. */
   #abort = new AbortController()
   #timer: NodeJS.Timeout | undefined
@@ -53,11 +60,10 @@ export class Reporter {
   /** Until this time, reports omit the fields that nodes of 0.5.0 refuse. */
   #omitUntil = 0
 
-  /** @param next returns the current report, or null while no node confirms the copy */
-  constructor (http: Http, headers: Record<string, string>, next: () => { tenantId: string, report: Report } | null) {
+  constructor (http: Http, headers: Record<string, string>, source: Source) {
     this.#http = http
     this.#headers = { ...headers, 'content-type': 'application/json' }
-    this.#next = next
+    this.#source = source
   }
 
   /** Sends a report after the current turn of the event loop, or as soon as the rate allows. */
@@ -116,7 +122,7 @@ export class Reporter {
 
   async #sendLast ({ failed, endedBy }: Ending & { failed?: true }, limitMs: number): Promise<boolean> {
     clearTimeout(this.#timer)
-    const last = this.#next()
+    const last = this.#source.next()
     const limit = new AbortController()
     let timer: NodeJS.Timeout | undefined
     const isAccepted = await new Promise<boolean>((resolve) => {
@@ -148,13 +154,14 @@ export class Reporter {
 
   #report (): void {
     this.#isDue = false
-    const next = this.#next()
+    const next = this.#source.next()
     if (next === null) return
     this.#notBefore = performance.now() + gapMs
     this.#goodbye = null
     this.#removeHook ??= onNaturalEnd(() => this.#leave())
     this.#abort = new AbortController()
-    const report = performance.now() < this.#omitUntil ? forRelease5(next.report) : next.report
+    const isOlderNode = performance.now() < this.#omitUntil
+    const report = isOlderNode ? forRelease5(next.report) : { ...next.report, requests: this.#source.requests() }
     this.#request = this.#send(next.tenantId, report, this.#abort.signal).then(() => {
       this.#request = null
       this.#schedule()
@@ -210,7 +217,8 @@ export class Reporter {
 
 /** Omits the fields that nodes of 0.5.0 refuse. Returns the same object if it has none. */
 function forRelease5 (report: Body): Body {
-  const { keepsSealed, rejected } = report
-  if (keepsSealed === undefined && rejected?.cutOff === undefined) return report
-  return { ...report, keepsSealed: undefined, rejected: rejected && { ...rejected, cutOff: undefined } }
+  const { keepsSealed, requests, rejected } = report
+  if ((keepsSealed ?? requests ?? rejected?.cutOff) === undefined) return report
+  const older = rejected && { ...rejected, cutOff: undefined }
+  return { ...report, keepsSealed: undefined, requests: undefined, rejected: older }
 }
