@@ -5,11 +5,10 @@ import { get as getHttps } from 'node:https'
 import { connect } from 'node:net'
 import { version } from '../../../app/version.ts'
 
-const redirectsMax = 10
+export const redirectsMax = 10
 const redirectStatuses = [301, 302, 303, 307, 308]
 const bodyBytesMax = 10 * 1024
 const maxHeaderSize = 1024 * 1024
-const headers = { 'user-agent': `changewell-probe/${version}`, accept: '*/*' }
 
 const reasons: Record<string, string> = {
   ECONNREFUSED: 'connection refused',
@@ -23,9 +22,14 @@ export async function probeUrl (url: URL, signal: AbortSignal): Promise<string |
   try {
     return await (url.protocol === 'tcp:' ? probePort(url, signal) : probeHttp(url, signal))
   } catch (error) {
-    const { code = 'unknown error' } = error as NodeJS.ErrnoException
-    return reasons[code] ?? (code.startsWith('HPE_') ? 'invalid HTTP response' : `request failed (${code})`)
+    return reasonOf(error)
   }
+}
+
+/** Describes the error of a request without its URL. */
+export function reasonOf (error: unknown): string {
+  const code = String((error as NodeJS.ErrnoException).code ?? 'unknown error')
+  return reasons[code] ?? (code.startsWith('HPE_') ? 'invalid HTTP response' : `request failed (${code})`)
 }
 
 async function probePort ({ hostname, port }: URL, signal: AbortSignal): Promise<null> {
@@ -41,9 +45,10 @@ async function probePort ({ hostname, port }: URL, signal: AbortSignal): Promise
 async function probeHttp (first: URL, signal: AbortSignal): Promise<string | null> {
   let url = first
   for (let redirects = 0; redirects < redirectsMax; redirects++) {
-    const { statusCode: status = 0, headers: { location } } = await get(url, signal)
-    const isRedirect = redirectStatuses.includes(status) && location !== undefined
-    const next = isRedirect ? new URL(location, url) : undefined
+    const response = await get(url, signal)
+    await skipBody(response)
+    const { statusCode: status = 0 } = response
+    const next = redirectOf(response, url)
     // A redirect to another host, such as a login page, passes.
     if (next?.hostname !== first.hostname) return status >= 200 && status < 400 ? null : `status ${status}`
     url = next
@@ -51,16 +56,24 @@ async function probeHttp (first: URL, signal: AbortSignal): Promise<string | nul
   return 'too many redirects'
 }
 
-async function get (url: URL, signal: AbortSignal): Promise<IncomingMessage> {
+export function redirectOf ({ statusCode = 0, headers: { location } }: IncomingMessage, url: URL): URL | undefined {
+  return redirectStatuses.includes(statusCode) && location !== undefined ? new URL(location, url) : undefined
+}
+
+/** The caller must read or destroy the response. */
+export function get (url: URL, signal: AbortSignal, accept = '*/*'): Promise<IncomingMessage> {
+  const headers = { 'user-agent': `changewell-probe/${version}`, accept }
   // A new agent uses no proxy and keeps no connection. A certificate rarely has the local address.
   const options = { headers, maxHeaderSize, signal, agent: false, rejectUnauthorized: false }
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+  return new Promise((resolve, reject) => {
     (url.protocol === 'https:' ? getHttps : getHttp)(url, options, resolve).on('error', reject)
   })
+}
+
+async function skipBody (response: IncomingMessage): Promise<void> {
   let bytes = 0
   for await (const chunk of response) {
     bytes += chunk.length
     if (bytes >= bodyBytesMax) break
   }
-  return response
 }

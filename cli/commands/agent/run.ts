@@ -3,6 +3,7 @@ import { basename } from 'node:path'
 import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { InvalidArgumentError, Option, type Command } from 'commander'
+import type { ConsumerOptions } from '../../../clients/node/src/consumer.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { backoffMs } from '../../../lib/retry.ts'
 import { environmentWith } from '../../../app/config.ts'
@@ -20,6 +21,7 @@ import { LastEnd } from './last-end.ts'
 import type { Outcome } from './outcomes.ts'
 import { addProbeOptions, hasProbe } from './probe-options.ts'
 import { assertMarkable } from './ready-mark.ts'
+import { addMetricsOption, withRequests, type MetricsOptions } from './requests/metrics-option.ts'
 import { runJob } from './run-job.ts'
 import { causeOf, Service } from './service.ts'
 import { addSubscriptionOptions, ringChoiceOf, Subscription, type SubscriptionOptions } from './subscription.ts'
@@ -27,12 +29,14 @@ import { Supervisor, type SupervisorOptions } from './supervisor.ts'
 import { openVariables, variablesOf } from './variables.ts'
 import { Opener } from '../../sealing/opener.ts'
 
-interface Options extends SubscriptionOptions, Omit<SupervisorOptions, 'opener'> {
+interface Options extends SubscriptionOptions, MetricsOptions, Omit<SupervisorOptions, 'opener'> {
   /** In seconds. */
   trialTime: number
   restart?: true
   job?: true
 }
+
+type RunOptions = Options & Pick<ConsumerOptions, 'requests'> & { name: string }
 
 /** Delays before `--restart` starts a program that has ended during its start. */
 const restartMsMin = 1000
@@ -46,6 +50,7 @@ export default function runCommand (command: Command): void {
     .addArgument(collectionArgument())
     .argument('<program...>', 'The program and its arguments')
   addProbeOptions(command, ['once', 'job'])
+  addMetricsOption(command, ['once', 'job'])
     .addOption(new Option('--report-output', 'Report the last error from standard error with a failure. Readers of the tenant ' +
       'and the chat see it, without sealed values and the credentials of this command.').conflicts('once'))
     .addOption(new Option('--signal <name>', 'After a change, send this signal, such as HUP, instead of a restart. The variables stay the same, so only --confirm-signal confirms the change.')
@@ -72,6 +77,7 @@ A string becomes its text, and another value its JSON. Keys replace variables wi
 
 Examples:
   changewell run shop/env --restart --ready http://127.0.0.1:8080/health -- node app.js
+  changewell run shop/env --restart --metrics-url http://127.0.0.1:8080/metrics -- node app.js
   changewell run shop/env --restart --ready-exec ./probe.sh --unseal shop.key -- ./worker
   changewell run shop/env --job -- ./nightly-report.sh
   changewell run shop/env --once -- ./migrate.sh`)
@@ -97,11 +103,13 @@ async function run (target: Target, words: string[], options: Options): Promise<
   if (options.confirmSignal && options.signal === undefined) throw new ExplainedError('--confirm-signal needs a signal. Add --signal HUP, for example.', 2)
   if (options.restart && options.cache === false) throw new ExplainedError('--restart needs the previous values on disk. Remove --no-cache.', 2)
   const name = basename(words[0]!).replace(/\p{Cc}/gu, '?').slice(0, 128) || 'run'
-  exitLike(await (options.once ? runOnce : runAndReport)(target, words, { ...options, name: options.name ?? name }))
+  const start = options.once ? runOnce : runAndReport
+  exitLike(await withRequests(options, (requests) => (
+    start(target, words, { ...options, name: options.name ?? name, requests }))))
 }
 
 /** Never uses earlier values: a job must not run twice, and no list of consumers would show it. */
-async function runOnce (target: Target, words: string[], options: Options & { name: string }): Promise<Exit> {
+async function runOnce (target: Target, words: string[], options: RunOptions): Promise<Exit> {
   const opener = await Opener.of(target.collection, options)
   const subscription = await exitOnSignal(Subscription.open(target, options, { name: options.name }))
   const { values } = subscription.read()
@@ -113,7 +121,7 @@ async function runOnce (target: Target, words: string[], options: Options & { na
 }
 
 /** Runs a job or a service as a consumer. With `--restart`, each start after a failure is a new consumer process. */
-async function runAndReport (target: Target, words: string[], options: Options & { name: string }): Promise<Exit> {
+async function runAndReport (target: Target, words: string[], options: RunOptions): Promise<Exit> {
   const supervision = { ...options, opener: await Opener.of(target.collection, options) }
   // The values of one ring must not be the fallback of another.
   const source = { ...target, tenant: ringChoiceOf(target, options)?.own ?? target.tenant }
@@ -147,13 +155,13 @@ async function runAndReport (target: Target, words: string[], options: Options &
 }
 
 async function subscribe (
-  target: Target, options: Options & { name: string }, failedInstances: FailedInstances
+  target: Target, options: RunOptions, failedInstances: FailedInstances
 ): Promise<Subscription> {
   const instance = await failedInstances.take()
   // After a signal, a program would fetch the committed values.
   const trials = options.signal === undefined ? undefined : false
   try {
-    const consumer = { name: options.name, instance, trials, job: options.job } as const
+    const consumer = { name: options.name, instance, trials, job: options.job, requests: options.requests } as const
     return await exitOnSignal(Subscription.open(target, options, consumer))
   } catch (error) {
     if (instance !== undefined) await failedInstances.add(instance)

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path'
 import { Option, type Command } from 'commander'
+import type { ConsumerOptions } from '../../../clients/node/src/consumer.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import type { Format } from '../../../formats/config/parse/format.ts'
 import { renderFile, renderFolder } from '../../../formats/config/render/render.ts'
@@ -17,7 +18,8 @@ import type { OutputTail } from '../../processes/output-tail.ts'
 import { Confirmer } from './confirmer.ts'
 import type { Files } from './destination.ts'
 import { flagFileOf } from './flag-file.ts'
-import { addProbeOptions, type ProbeOptions } from './probe-options.ts'
+import { addProbeOptions } from './probe-options.ts'
+import { addMetricsOption, withRequests, type MetricsOptions } from './requests/metrics-option.ts'
 import { stableInstance } from './stable-instance.ts'
 import { addSubscriptionOptions, Subscription, type SubscriptionOptions } from './subscription.ts'
 import { SyncedFile } from './synced-file.ts'
@@ -28,7 +30,7 @@ import { Opener, type KeyValue } from '../../sealing/opener.ts'
 import { renderOpened } from './opened-files.ts'
 import { withoutSecrets } from './without-secrets.ts'
 
-interface Options extends SubscriptionOptions, Scripts, ProbeOptions, NestOptions {
+interface Options extends SubscriptionOptions, Scripts, MetricsOptions, NestOptions {
   format: 'json' | 'yaml'
   flagd?: true
   text?: boolean
@@ -48,6 +50,7 @@ export default function sync (command: Command): void {
     .option('--exec <script>', 'Run this shell command at the start, and after each change of the files that has passed --check')
     .addOption(durationOption('--timeout <duration>', 'Time limit for --check and for --exec').default(60, '60s'))
   addProbeOptions(command)
+  addMetricsOption(command, ['once'])
     .option('--no-repair', 'Leave files that were edited or deleted as they are, until the next write')
     .option('--once', 'Write the files once and exit. With a probe, wait for it, and fail after --ready-timeout.')
     .addOption(new Option('--format <format>', 'Format of the files in a folder').choices(['json', 'yaml']).default('json'))
@@ -56,7 +59,8 @@ export default function sync (command: Command): void {
   addNestOptions(command)
     .addOption(new Option('--flagd', 'Check each key as a feature flag, and write a .json file for the flagd providers of OpenFeature').conflicts(['nest', 'omitNull']))
   addSubscriptionOptions(command, 'the name of the collection')
-    .action(run)
+    .action((target: Target, path: string, options: Options) => (
+      withRequests(options, (requests) => run(target, path, { ...options, requests }, command))))
     .addHelpText('after', `
 Examples:
   changewell sync acme/production/nginx /etc/nginx/conf.d --check 'nginx -t' --exec 'nginx -s reload' --ready http://127.0.0.1/
@@ -65,7 +69,9 @@ Examples:
   changewell sync acme/production/env .env --name billing --exec 'systemctl restart billing'`)
 }
 
-async function run (target: Target, path: string, options: Options, command: Command): Promise<void> {
+async function run (
+  target: Target, path: string, options: Options & Pick<ConsumerOptions, 'requests'>, command: Command
+): Promise<void> {
   if (path === '-') throw new ExplainedError('sync needs a file or a folder. For standard output, run: changewell export', 2)
   const format = layoutOf(path, { ...options, warn: printWarning })
   if (options.flagd && format !== 'json') throw new ExplainedError(`--flagd needs a .json file, such as flags.json, but the path is ${path}`, 2)
@@ -75,7 +81,8 @@ async function run (target: Target, path: string, options: Options, command: Com
   const opener = await Opener.of(target.collection, options)
   const newFileMode = opener.hasKeys ? 0o600 : 0o666
   const instance = stableInstance(resolve(path))
-  const subscription = await Subscription.open(target, options, { name: [...target.collection].slice(0, 128).join(''), instance })
+  const name = [...target.collection].slice(0, 128).join('')
+  const subscription = await Subscription.open(target, options, { name, instance, requests: options.requests })
   try {
     const destination = format === null
       ? await SyncedFolder.open(resolve(path), target.collection, newFileMode)
