@@ -1,6 +1,7 @@
 import type { FastifyRequest } from 'fastify'
 import { Problem } from '../../model/problem.ts'
 import type { ProposalRecord } from '../../model/proposal-record.ts'
+import type { Signal } from '../../model/requests.ts'
 import type { StageRequest } from '../../model/rollout-record.ts'
 import type { WriteDraft } from '../../model/types.ts'
 import type { FindConsumed } from '../../storage/plan/new-state.ts'
@@ -14,6 +15,8 @@ export interface Submission {
   stages?: StageRequest[]
   /** Asks for the stages of the protections that the write reaches. */
   rollout?: boolean
+  /** The intended effects on requests. A write without stages ignores them. */
+  expect?: Signal[]
   dryRun?: boolean
 }
 

@@ -1,6 +1,7 @@
 /* A repeated request gets the proposal or the rollout of the first one. The state machine knows nothing of this. */
 import type { FastifyInstance } from 'fastify'
 import { isRolling, type NewProposal, type ProposalRecord } from '../../../../model/proposal-record.ts'
+import type { Rollout } from '../../../../model/rollout-record.ts'
 import { authorRefusal } from './author.ts'
 import { abortWrite, stepWrite } from './step-writes.ts'
 
@@ -14,11 +15,15 @@ interface Stored {
 /** The end of the last request that stores a plan, by node and plan. */
 const lastStored = new Map<string, Promise<unknown>>()
 
-/** Returns the oldest open proposal or running rollout with the same author, changes, current data and stages. */
+/**
+ * Returns the oldest open proposal or running rollout with the same author, changes, current data, stages and
+ * intended effects.
+ */
 export function findDuplicate ({ database, access }: FastifyInstance, wanted: Wanted): ProposalRecord | undefined {
   return [...database.proposals.active.values()].filter((other) => (
     other.plan === wanted.plan && other.author.identity === wanted.author.identity &&
     other.needsApproval === wanted.needsApproval && hasStages(other, wanted) &&
+    hasSameExpect(other.rollout, wanted.rollout) &&
     (other.state === 'open' || isRolling(other)) && authorRefusal(access, other) === null
   )).sort((a, b) => a.id - b.id)[0]
 }
@@ -53,6 +58,10 @@ async function keepFirst (app: FastifyInstance, id: number): Promise<Stored> {
   // The proposal is stored, so an error here must not say that nothing was written.
   const outcome = await app.raft.propose(write).catch(() => null)
   return outcome?.ok === true ? { id: first.id, existing: true } : { id }
+}
+
+export function hasSameExpect (one: Rollout | undefined, other: Rollout | undefined): boolean {
+  return one?.expect?.join() === other?.expect?.join()
 }
 
 /** A stage of a running rollout can have replaced its rings with picked processes. */

@@ -6,6 +6,7 @@ import { Problem } from '../../../../model/problem.ts'
 import {
   isActive, operationOf, type ProposalContent, type ProposedChange,
 } from '../../../../model/proposal-record.ts'
+import type { Signal } from '../../../../model/requests.ts'
 import type { StageRequest } from '../../../../model/rollout-record.ts'
 import type { Database } from '../../../../storage/database/database.ts'
 import { exists, pathOf } from '../../../../storage/plan/proposal-conflict.ts'
@@ -22,6 +23,8 @@ interface Renewal {
   id: number
   message?: string
   stages?: StageRequest[]
+  /** Replaces the intended effects of the proposal. */
+  expect?: Signal[]
 }
 
 /**
@@ -38,7 +41,7 @@ export async function renew (app: FastifyInstance, request: FastifyRequest, rene
 }
 
 async function renewOnce (
-  app: FastifyInstance, request: FastifyRequest, { id, message, stages }: Renewal
+  app: FastifyInstance, request: FastifyRequest, { id, message, stages, expect }: Renewal
 ): Promise<Submitted> {
   const { database } = app
   const refusal = (reason: string): Problem => new Problem('RENEWAL_REFUSED', { id, reason })
@@ -66,6 +69,7 @@ async function renewOnce (
   const stated = record.commit === undefined ? {} : { commit: { id: record.commit, url: record.commitUrl } }
   const submitted = await submit(app, request, { ...write, ...stated }, {
     propose,
+    expect: expect ?? record.rollout?.expect ?? [],
     ...wanted === undefined ? { rollout: !propose } : { stages: wanted },
     ...isActive(record) && { replaces: { id, version: record.version } },
   }).catch((error: unknown) => {

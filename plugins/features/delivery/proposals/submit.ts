@@ -1,5 +1,6 @@
 import { createHash, hash } from 'node:crypto'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { assertClusterVersion } from '../../../../model/cluster-version.ts'
 import { commitOf } from '../../../../model/commit.ts'
 import { isDecimal } from '../../../../model/names.ts'
 import { Problem } from '../../../../model/problem.ts'
@@ -7,12 +8,14 @@ import {
   operationOf, proposalLimits, type Creation, type NewProposal, type ProposalContent,
 } from '../../../../model/proposal-record.ts'
 import { refusalOf } from '../../../../model/protection.ts'
+import { signals, type Signal } from '../../../../model/requests.ts'
 import type { Rollout } from '../../../../model/rollout-record.ts'
 import type { Operation, WriteDraft } from '../../../../model/types.ts'
+import type { Database } from '../../../../storage/database/database.ts'
 import { assertNoLateValue } from '../../../../storage/plan/late-values.ts'
 import { contentTooLarge, planProposalContent } from '../../../../storage/plan/proposal-content.ts'
 import type { Catalog } from '../../../../storage/rows/catalog.ts'
-import { findDuplicate, storeOnce } from './duplicates.ts'
+import { findDuplicate, hasSameExpect, storeOnce } from './duplicates.ts'
 import { assertNoOtherRollout } from './other-rollouts.ts'
 import { reachedDefaults, stagesOf } from './required-stages.ts'
 import { planRollout } from './stages.ts'
@@ -39,8 +42,9 @@ export interface Submitted extends NewProposal {
  */
 export async function submit (
   app: FastifyInstance, request: FastifyRequest, requested: WriteRequest,
-  { propose: needsApproval = false, stages, dryRun = false, replaces }: Submission & Pick<Creation, 'replaces'>
+  submission: Submission & Pick<Creation, 'replaces'>
 ): Promise<Submitted | null> {
+  const { propose: needsApproval = false, stages, expect, dryRun = false, replaces } = submission
   const { database, raft } = app
   const role = needsApproval ? 'propose' : 'write'
   const allowsReaders = requested.allowsReaders === true && !needsApproval
@@ -71,7 +75,7 @@ export async function submit (
   const rollout = await app.responses.resumeTurn(request, async (): Promise<Rollout | undefined> => {
     const defaults = needsApproval && stages === undefined ? await reachedDefaults(database, { then }, content) : []
     const wanted = stages?.length ? stages : stagesOf(reach.protections, defaults)
-    const planned = await planRollout(database, content, wanted)
+    const planned = withExpect(database, await planRollout(database, content, wanted), expect)
     // A proposal can wait for the end of a freeze.
     const refusal = refusalOf(needsApproval ? { ...reach, freezes: [] } : reach, planned?.stages)
     if (refusal !== null) throw refusal
@@ -80,7 +84,8 @@ export async function submit (
     if (planned === undefined || needsApproval) return planned
     // A retry must get the outcome of its first attempt, and not a conflict with it.
     const isRetry = prepared.idempotency !== undefined && [...database.proposals.active.values()].some((other) => (
-      other.plan === plan && !other.needsApproval && other.author.identity === author.identity))
+      other.plan === plan && !other.needsApproval && other.author.identity === author.identity &&
+      hasSameExpect(other.rollout, planned)))
     if (isRetry) return planned
     await assertNoOtherRollout(database, content, planned).catch((error: unknown) => {
       if (!canJoin || findDuplicate(app, { plan, author, needsApproval, rollout: planned }) === undefined) throw error
@@ -114,6 +119,13 @@ export async function submit (
   const stored = canJoin ? await storeOnce(app, proposal, store) : { id: await store() }
   // A retry gets the proposal of its first attempt.
   return { ...database.proposals.byId.get(stored.id) ?? proposal, ...stored, forecast }
+}
+
+/** Stores the signals in a fixed order, so that equal requests are duplicates. */
+function withExpect (database: Database, rollout: Rollout | undefined, expect: Signal[] = []): Rollout | undefined {
+  if (rollout === undefined || expect.length === 0) return rollout
+  assertClusterVersion(database, 6)
+  return { ...rollout, expect: signals.filter((signal) => expect.includes(signal)) }
 }
 
 /** Refuses a large write before any work on its changes. The exact size is known only after the planning. */
@@ -160,6 +172,7 @@ function creationWrite (prepared: WriteDraft, step: Creation): WriteDraft {
   if (prepared.idempotency === undefined) return write
   // The same idempotency key must not return the outcome of a direct write.
   const stages = rollout?.stages.map(({ ring, seconds, check }) => [ring, seconds, check])
-  const digest = hash('sha256', JSON.stringify([prepared.idempotency.fingerprint, needsApproval, stages]), 'buffer')
+  const parts = [prepared.idempotency.fingerprint, needsApproval, stages, ...rollout?.expect ?? []]
+  const digest = hash('sha256', JSON.stringify(parts), 'buffer')
   return { ...write, idempotency: { ...prepared.idempotency, fingerprint: digest.subarray(0, 16) } }
 }

@@ -18,7 +18,7 @@ import { effectsRoute } from './effects.ts'
 import { eraseRoute } from './erase.ts'
 import { listRoutes } from './lists.ts'
 import { renderProgress } from './progress.ts'
-import { acceptSubmission, stageRequests, submitted } from '../../../../api/submission.ts'
+import { acceptSubmission, expect, stageRequests, submitted } from '../../../../api/submission.ts'
 import { renderChanges, renderEvent, renderProposal, renderSubmitted } from './render.ts'
 import { idParams, proposal, proposalDetails, reason, rolloutDetails } from './schemas.ts'
 
@@ -130,12 +130,12 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
     schema: {
       operationId: 'renewProposal',
       summary: 'Propose again',
-      description: 'Makes a new proposal with the same values and stages, against the current data. The caller is its author. Nothing is merged. ' +
+      description: 'Makes a new proposal with the same values, stages and `expect`, against the current data. The caller is its author. Nothing is merged. ' +
         'Returns 409 if it would take back a later change to another part of a value, if a deleted place has new content, or if a name belongs to another tenant. ' +
         `An open or outdated proposal is withdrawn in the same step. Requires the role \`propose\`. ${notFound} Returns 409 in another state.`,
       tags,
       params: idParams,
-      body: Type.Object({ message: Type.Optional(newMessage), stages: Type.Optional(stageRequests) }, {
+      body: Type.Object({ message: Type.Optional(newMessage), stages: Type.Optional(stageRequests), expect }, {
         additionalProperties: false, examples: [{}],
       }),
       response: { 202: submitted, ...problems },
