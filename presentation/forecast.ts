@@ -10,7 +10,7 @@ export interface ForecastText {
   /** The headings, then the largest programs with their instances in each stage. Empty without programs. */
   table: string[][]
   warnings: string[]
-  /** They name the programs with a spare, and those without a readiness probe. */
+  /** They name the programs with a spare, and those without a readiness probe or request counters. */
   notes: string[]
 }
 
@@ -42,7 +42,8 @@ export function describeForecast (
       : `The rollout ${extent && `${extent}and `}takes about ${durationText(seconds)}.`,
     table: programs.length === 0 ? [] : [['Program', 'Instances', ...stages.map(({ ring }) => ring)], ...rowsOf(forecast, stages)],
     warnings: warningsOf(forecast, noun),
-    notes: [spareNoteOf(forecast), probeNoteOf(forecast)].filter((note) => note !== undefined),
+    notes: [spareNoteOf(forecast), probeNoteOf(forecast), requestsNoteOf(forecast, stages)]
+      .filter((note) => note !== undefined),
   }
 }
 
@@ -111,6 +112,17 @@ function probeNoteOf ({ programs }: Forecast): string | undefined {
   if (lacking.length === 0) return undefined
   return `Without a readiness probe, a program can pass a stage while it answers with errors: ${namesOf(lacking)}. ` +
     (lacking.every(({ hasSpare }) => hasSpare) ? 'Add one to its pods.' : 'Add one with "run --ready URL", or in the client library.')
+}
+
+function requestsNoteOf ({ programs }: Forecast, stages: ReadonlyArray<{ percent?: number }>): string | undefined {
+  // Counters would not help in rings. A node up to 0.5.0 omits the field.
+  const hasCanaries = stages.some(({ percent }) => percent !== undefined)
+  const lacking = programs.filter(({ hasRequests }) => hasRequests === false)
+  if (!hasCanaries || lacking.length === 0) return undefined
+  const way = lacking.every(({ hasSpare }) => hasSpare)
+    ? 'the annotation changewell.io/metrics'
+    : '"run --metrics-url URL", or the client library'
+  return `No request counters from ${namesOf(lacking)}. To judge canaries by their requests too, use ${way}.`
 }
 
 function isInStage ({ stages }: Forecast['programs'][number]): boolean {

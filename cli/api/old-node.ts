@@ -62,6 +62,12 @@ export function lacksReverts (error: unknown): boolean {
   return unknownFieldOf(error) === 'isRevert'
 }
 
+/** A submission can have `expect` since cluster version 6. */
+export function lacksExpect (error: unknown): boolean {
+  if (unknownFieldOf(error) === 'expect') return true
+  return isRejection(error, 'CLUSTER_VERSION_TOO_LOW') && 'required' in error.problem && error.problem.required === 6
+}
+
 /** The types of changes that an import of 0.2.0 can have. */
 const earlyChangeTypes = ['put', 'delete', 'tenant-create', 'collection-create']
 
@@ -93,6 +99,7 @@ export const oldNodeTexts = {
   undo: 'the node runs a release without undo, and a revert cannot take back this write.',
   inheritedHistory: 'the node runs a release whose history has no inherited changes',
   rolloutsInHistory: 'the node runs a release whose history lists no running or aborted rollouts.',
+  expect: '--expect and Changewell-Expect have no effect, because the cluster judges no requests until all members run release 0.6.0.',
   httpChecks: '--allow-http needs release 0.4.0. Upgrade all members, or use https.',
   checkTests: 'this node cannot test a check, or fill in {name}, {instances} and {hosts}. Upgrade it to release 0.4.0.',
 }

@@ -2,15 +2,19 @@ import { buffer } from 'node:stream/consumers'
 import type { Submitted } from '../../presentation/responses.ts'
 import { ExplainedError } from '../../lib/explained-error.ts'
 import { jsonWith } from '../../model/json/raw-json.ts'
+import type { Signal } from '../../model/requests.ts'
 import type { StageRequest } from '../../model/rollout-record.ts'
 import { isRejection, RejectedError, type StreamCall } from './call.ts'
 import { explainMissingProposals } from './old-node.ts'
+import { sendExpected } from './send-expected.ts'
 
 export interface SubmitOptions {
   propose?: true | undefined
   stages?: StageRequest[] | undefined
   /** Uses the stages of the protections. No flag sets it: see `sendWrite`. */
   rollout?: true | undefined
+  /** The intended effects on requests. A direct write ignores them. */
+  expect?: Signal[] | undefined
   /** The reason. `declareEmergency` adds it to the requests. */
   emergency?: string | undefined
 }
@@ -32,10 +36,13 @@ export async function postWrite (
   const headers = { 'content-type': 'application/json' }
   if (!isSubmission(options)) return await buffer((await send('POST', path, headers, content)).body)
   const { propose, stages, rollout } = options
-  const extended = jsonWith(content, {
-    propose: JSON.stringify(propose), stages: JSON.stringify(stages), rollout: JSON.stringify(rollout),
-  })
-  return await buffer((await explainSubmission(send('POST', path, headers, extended))).body)
+  const answer = sendExpected(options.expect, (expect) => send('POST', path, headers, jsonWith(content, {
+    propose: JSON.stringify(propose),
+    stages: JSON.stringify(stages),
+    rollout: JSON.stringify(rollout),
+    expect: JSON.stringify(expect),
+  })))
+  return await buffer((await explainSubmission(answer)).body)
 }
 
 /** Explains the errors of a request about a proposal. */

@@ -6,6 +6,8 @@ import { consumerName, readinessText } from '../../model/consumer.ts'
 import {
   countsText, failuresFirst, statusCountsOf, statusOf, programText, workloadsOf, workloadText, type RolloutInstance,
 } from '../../presentation/rollout-progress.ts'
+import type { ProgramRequests } from '../../model/requests.ts'
+import { requestCountsText } from '../../presentation/requests.ts'
 import { kindOf } from '../../presentation/workloads.ts'
 import { table } from './table.ts'
 
@@ -38,6 +40,17 @@ export function programsTable (programs: RolloutProgram[]): string {
   // A pipe keeps the heading of release 0.4.0.
   const headings = ['PROGRAM', 'INSTANCES', stdout.isTTY ? 'CANARIES' : 'PICKED']
   return table([headings, ...rows]) + problems.map((line) => `${line}\n`).join('')
+}
+
+/** Returns a table with the requests of each program. */
+export function requestsTable (programs: ProgramRequests[]): string {
+  const rows = programs.slice(0, programsMax).map((each) => [
+    programText(each), requestCountsText(each.with), requestCountsText(each.without), each.alarm ?? '',
+  ])
+  const omitted = programs.length - rows.length
+  const alarmHeading = programs.some(({ alarm }) => alarm !== undefined) ? 'ALARM' : ''
+  return table([['PROGRAM', 'WITH THE CHANGE', 'WITHOUT IT', alarmHeading], ...rows]) +
+    (omitted > 0 ? `To see ${omitted} more, add --json.\n` : '')
 }
 
 /**

@@ -5,6 +5,7 @@ import type {
 } from '../../presentation/responses.ts'
 import { authorText } from '../../presentation/author-text.ts'
 import { commitText, withCommitLink } from '../../presentation/commit-text.ts'
+import { expectText } from '../../presentation/requests.ts'
 import { effectiveLines, reviewWarnings } from '../../presentation/review.ts'
 import { withinWholeWrite } from '../../presentation/whole-write.ts'
 import { escapeInvisible, escapeLine } from '../../lib/escape-controls.ts'
@@ -95,6 +96,7 @@ function factsOf (proposal: Proposal): Row[] {
     ['expires', expiresAt && timeText(expiresAt)],
     ['changes', withNote(size, source && describePromotion(source))],
     ['stages', stagingText(proposal) ?? 'none'],
+    ['expected', expectText(proposal.expect)],
     ['plan', proposal.plan],
   ]
 }

@@ -18,6 +18,8 @@ interface Revisions {
   revision: number
 }
 
+type Applied = Revisions & { results: unknown, requests: unknown }
+
 export async function finishWrite (outcome: Outcome, options: FinishOptions): Promise<void> {
   switch (outcome.type) {
     case 'done': return
@@ -61,7 +63,7 @@ async function finishSubmission (submitted: Submitted, options: FinishOptions): 
  * @param onApplied called between the two waits
  */
 async function followRollout (
-  id: number, options: WaitOptions, onApplied?: (applied: Revisions & { results: unknown }) => void
+  id: number, options: WaitOptions, onApplied?: (applied: Applied) => void
 ): Promise<void> {
   const { bake, ...withoutBake } = options
   if (options.wait === undefined) {
@@ -79,10 +81,10 @@ async function followRollout (
       '--revert-on-failure applies only to the wait after the rollout.\n')
   }
 
-  const { tenants, previous, revision, results } =
+  const { tenants, previous, revision, results, requests } =
     await waitForRollout({ url: options.url, id, isKnown: true })
   const revisions = { previous: previous!, revision: revision! }
-  onApplied?.({ ...revisions, results })
+  onApplied?.({ ...revisions, results, requests })
   await waitForConsumers(withoutBake, { tenant: tenants[0]!, tenants, ...revisions })
   stderr.write(`Rollout ${id} is applied. ${undoHint(revisions.revision)}\n`)
 }

@@ -38,8 +38,8 @@ export async function sendWrite (plan: WritePlan, options: SendOptions): Promise
 function runStep<Result> (
   step: (mode: WriteMode) => Promise<Result>, plan: WritePlan, options: SendOptions
 ): Promise<Result> {
-  const { dryRun, propose, stages } = options
-  const mode = { dryRun, propose, stages }
+  const { dryRun, propose, stages, expect } = options
+  const mode = { dryRun, propose, stages, expect }
   return plan.submit === undefined ? step(mode) : retryAsRollout(step, mode, options)
 }
 

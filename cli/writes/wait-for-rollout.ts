@@ -2,6 +2,9 @@ import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { causeText, culpritOf, exposureText } from '../../presentation/caught.ts'
 import { resultWarnings } from '../../presentation/program-results.ts'
+import {
+  alarmOf, alarmSentences, expectHint, trafficSentences,
+} from '../../presentation/requests.ts'
 import type { ProposalSummary, RolloutDetails } from '../../presentation/responses.ts'
 import { returningText } from '../../presentation/rollout-progress.ts'
 import { escapeLine } from '../../lib/escape-controls.ts'
@@ -104,7 +107,7 @@ function isPermanent (error: Error): boolean {
 
 /** @throws ExplainedError if the last write is bad, and the cluster could not undo it */
 function reportWatch (rollout: RolloutDetails): RolloutDetails {
-  const { id, revision, verdict, results } = rollout
+  const { id, revision, verdict, results, requests } = rollout
   for (const warning of results ? resultWarnings(results) : []) printWarning(escapeLine(warning))
   const summary = escapeLine(verdict?.summary ?? '')
   if (verdict?.result === 'bad') {
@@ -112,6 +115,7 @@ function reportWatch (rollout: RolloutDetails): RolloutDetails {
     const message = `${fact}: ${summary}\n${undoHint(revision!)}`
     throw new ExplainedError(message, rolloutExitCodes.notApplied)
   }
+  for (const sentence of trafficSentences(requests)) stderr.write(`${escapeLine(sentence)}\n`)
   if (verdict?.result === 'unknown') {
     printWarning(`the last write is applied, but not confirmed: ${summary}.`)
   }
@@ -122,7 +126,8 @@ function notApplied (rollout: RolloutDetails): ExplainedError {
   const { id, state, reason, returning, exposure } = rollout
   const result = state === 'outdated' || state === 'expired' ? `is ${state}` : `was ${state}`
   const storedCause = reason === undefined ? '.' : `: ${reason}`
-  const lines = (stderr.isTTY && caughtLines(rollout)) || [`rollout ${id} ${result}${storedCause}`]
+  const explained = alarmLines(rollout) ?? (stderr.isTTY ? caughtLines(rollout) : null)
+  const lines = explained ?? [`rollout ${id} ${result}${storedCause}`]
   if (returning !== undefined) lines.push(`The cluster is still ${returningText(returning)}.`)
   else if (exposure !== undefined) {
     // A script can take the last line for the reason.
@@ -130,6 +135,21 @@ function notApplied (rollout: RolloutDetails): ExplainedError {
     else stderr.write(`${exposureText(exposure)}\n`)
   }
   return new NotAppliedError(lines.map(escapeLine).join('\n'), rolloutExitCodes.notApplied)
+}
+
+/** Returns null unless the requests of a program explain the end. */
+function alarmLines (rollout: RolloutDetails): string[] | null {
+  const { id, state, commit } = rollout
+  const alarm = alarmOf(rollout)
+  if (alarm === undefined) return null
+  const hint = expectHint(alarm, commit !== undefined)
+  return [
+    state === 'undone'
+      ? `rollout ${id} was undone after the change was stored.`
+      : `rollout ${id} was aborted before the change was stored.`,
+    ...alarmSentences(alarm),
+    ...hint === undefined ? [] : [hint],
+  ]
 }
 
 /** Returns null unless one canary explains the abort. */

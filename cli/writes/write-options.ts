@@ -5,6 +5,7 @@ import { parseStages } from '../../model/stage-notation.ts'
 import { isSubmission, type SubmitOptions } from '../api/post-write.ts'
 import type { WriteMode } from '../api/write-plan.ts'
 import { addEmergencyOption } from '../options/emergency.ts'
+import { expectOption } from '../options/expect.ts'
 import { omitRepeatedWarnings } from '../terminal/print-warning.ts'
 import type { WaitOptions } from './wait.ts'
 
@@ -46,9 +47,10 @@ const stagesHelp =
 const dryRunHelp =
   'Print the change and the tenants that inherit it, and check that the cluster would accept it'
 
-/** Adds `--propose`, `--stages` and `--emergency`. */
+/** Adds `--propose`, `--stages`, `--expect` and `--emergency`. */
 export function addSubmitOptions (command: Command): Command {
   command.option('--propose', proposeHelp).addOption(stagesOption(stagesHelp))
+    .addOption(expectOption())
   return addEmergencyOption(command)
     .hook('preAction', () => checkSubmitOptions(command))
     // A dry run, a refused write and its rollout can all have the same warnings.

@@ -2,6 +2,7 @@ import { stdout } from 'node:process'
 import t from 'tap'
 import { programsTable } from '../../cli/terminal/rollout-text.ts'
 import { stagingLines } from '../../cli/terminal/staging.ts'
+import { trafficSentences } from '../../presentation/requests.ts'
 import type { Forecast, RolloutProgram, Staging } from '../../presentation/responses.ts'
 
 const stages: NonNullable<Staging['stages']> = [5, 25].map((percent) => (
@@ -78,6 +79,25 @@ t.test('names the programs without a probe in one note', async (t) => {
     'Note: Without a readiness probe, a program can pass a stage while it answers with errors: ' +
       'a\\n in acme, c in acme, d in acme and 1 more. Add one with "run --ready URL", or in the client library.',
   ])
+})
+
+t.test('names the programs without request counters, unless the node omits the field', async (t) => {
+  const programs = [{ ...program('a\n', 2, [1, 1]), hasRequests: false }, { ...program('b', 2, [1, 1]), hasRequests: true }, program('c', 2, [1, 1])]
+  t.strictSame(linesOf({ programs }).slice(6), [
+    'Note: No request counters from a\\n in acme. To judge canaries by their requests too, use "run --metrics-url URL", or the client library.',
+  ])
+  t.match(linesOf({ programs: [{ ...programs[0]!, hasSpare: true }] }).at(-1), 'use the annotation changewell.io/metrics.')
+})
+
+t.test('counts the requests that have tried a change, and names the programs without any', async (t) => {
+  const counts = (total: number) => ({ total, failed: 0, refused: 0, slow: 0 })
+  const figures = (name: string, own: number, others: number) => ({ tenant: 'acme', name, with: counts(own), without: counts(others) })
+  t.strictSame(trafficSentences([figures('a', 1000, 5), figures('b', 200, 0), figures('c', 0, 0), figures('d', 0, 9)]), [
+    '1,200 requests have tried the change.',
+    'c in acme had no traffic, so no request has tried it there.',
+    'No request with the change was counted in d in acme.',
+  ])
+  t.strictSame(trafficSentences(undefined), [])
 })
 
 t.test('gives the reason of an instance that is unready with the trial', async (t) => {

@@ -2,6 +2,7 @@ import t from 'tap'
 import { storeOnce } from '../../plugins/features/delivery/proposals/duplicates.ts'
 import { run } from '../app/command.ts'
 import { matches } from '../support/matches.ts'
+import { waitFor } from '../support/wait-for.ts'
 import { production, put, startTeam } from './team.ts'
 
 const { node, admin, ann, bob, create, write, propose, until } = await startTeam(t)
@@ -25,6 +26,22 @@ t.test('makes a new proposal for other values, stages, callers or data, and afte
   await write(put('B', 0))
   ids.push(await propose(changes))
   t.equal(new Set(ids).size, ids.length)
+})
+
+t.test('joins only a request with the same intended effects, and keeps them in a renewal and an approval', async (t) => {
+  await waitFor(() => node.app.database.clusterVersion >= 6, 'cluster version 6')
+  const changes = [put('BOTS', 'blocked')]
+  const stages = [{ ring: '5%', seconds: 1 }]
+  const id = await propose(changes, { stages, expect: ['slow', 'refused', 'slow'] })
+  const options = ['--url', node.url, '--token', ann.authorization.slice(7)]
+  const flags = '--propose --stages 5%:1s --expect refused --expect slow,refused'.split(' ')
+  t.equal((await run(t, ['put', `${production}/env`, 'BOTS', '"blocked"', ...flags, ...options])).stdout, `${id}\n`)
+  t.strictSame([await propose(changes, { stages, expect: ['slow'] }), await propose(changes, { stages })], [id + 1, id + 2])
+
+  const renewed = (await node.post(`/proposals/${id}/renew`, {}, ann)).body.id
+  t.match((await run(t, ['proposals', 'show', String(renewed), ...options])).stdout, /^expected +more refused requests and more slow/m)
+  await node.post(`/proposals/${renewed}/approve`, { plan: (await until(renewed, 'open')).plan }, bob)
+  t.strictSame((await until(renewed, 'applied')).expect, ['refused', 'slow'])
 })
 
 t.test('does not return a proposal whose token was revoked', async (t) => {

@@ -45,7 +45,7 @@ const ecosystem = {
   ],
   'test/extensions': ['outside-project', 'schema-libraries'],
   'test/flags': ['providers'],
-  'test/rollouts': ['apply', 'chat', 'prometheus', 'warnings'],
+  'test/rollouts': ['apply', 'chat', 'expect', 'prometheus', 'warnings'],
   'test/sealed': ['recipes', 'terminal'],
   'test/tls': ['alternative-names', 'curl-and-openssl'],
   'test/transfer': ['incomplete-sources', 'other-readers', 'small-heap'],

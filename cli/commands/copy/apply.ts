@@ -6,6 +6,7 @@ import { isRejection, openStreamCall } from '../../api/call.ts'
 import { messageOption } from '../../options/arguments.ts'
 import { addNodeOptions } from '../../options/node-options.ts'
 import { printedWarnings, printWarning } from '../../terminal/print-warning.ts'
+import { expectOf } from './expected-effects.ts'
 import { deferredText } from './partial.ts'
 import { prepare } from './prepare.ts'
 import type { Prepared } from './prepared.ts'
@@ -74,9 +75,15 @@ async function run (path: string, tenant: string, options: Options): Promise<voi
   }
   const send = await openStreamCall(options.url)
   const prepared = await prepare(send, path, tenant, options)
-  const warnings = printedWarnings()
+  const expect = expectOf(prepared, options.expect)
   const job: Job = {
-    send, options, confirmedId: null, isShown: false, conflicts: new Set(), hasWritten: false, warnings,
+    send,
+    options: { ...options, expect },
+    confirmedId: null,
+    isShown: false,
+    conflicts: new Set(),
+    hasWritten: false,
+    warnings: printedWarnings(),
   }
   printWarningsForPipe(prepared)
   if (options.check ?? options.dryRun) return await preview(job, prepared)

@@ -11,6 +11,7 @@ import { isTemporary } from '../../terminal/expiry.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { keyOf } from '../../../formats/mark/item.ts'
 import { assertComplete } from './assert-complete.ts'
+import { expectLines, warnOfOtherExpect } from './expected-effects.ts'
 import {
   abortContradicting, covers, describePending, isContradicting, overlaps, overtakenError,
 } from './other-writers.ts'
@@ -214,10 +215,11 @@ async function attempt (job: Job, prepared: Prepared): Promise<Setback | null> {
   }
 }
 
-async function join ({ send, isShown }: Job, prepared: Prepared, rollout: Pending): Promise<Outcome> {
+async function join ({ send, options, isShown }: Job, prepared: Prepared, rollout: Pending): Promise<Outcome> {
   const { id, state, stages, unstaged } = rollout
   await record(send, prepared)
   stderr.write(`${isShown ? '' : textOf(prepared)}Rollout ${id} is ${state}, and has all these changes, so this command joins it.\n`)
+  warnOfOtherExpect(rollout, options.expect)
   return { type: 'submitted', submitted: { id, needsApproval: false, stages: stages!, unstaged: unstaged! } }
 }
 
@@ -253,6 +255,7 @@ function planWrite ({ send, options, isShown, warnings }: Job, prepared: Prepare
       : await sendPrepared(send, prepared, { ...options, ...mode }, false)
     if (isSubmitted(written)) {
       if (!isShown) stderr.write(textOf(prepared))
+      if (written.stages !== undefined) stderr.write(linesOf(expectLines(options.expect)))
       return { type: 'submitted', submitted: written }
     }
     if (written?.isRevert) stderr.write('The write only takes earlier ones back, so it has passed the freeze like an undo.\n')

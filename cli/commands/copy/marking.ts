@@ -1,5 +1,5 @@
 /* Connects `apply` with the mark of its tenant. */
-import { emptyState, encodeState, type MarkState } from '../../../formats/mark/state.ts'
+import { emptyState, encodeState, type AppliedCommit, type MarkState } from '../../../formats/mark/state.ts'
 import { bytesText } from '../../../lib/amounts.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { markLimits, splitContent, type MarkChange, type MarkName } from '../../../model/mark.ts'
@@ -7,7 +7,7 @@ import { nullIfRefused, RejectedError, type Call } from '../../api/call.ts'
 import { explainOldNode } from '../../api/old-node.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import type { Checkout } from '../../tree/git/checkout.ts'
-import { orderOf, shortId, skipsCommits, withCheckout } from '../../tree/git/commit-order.ts'
+import { lastOf, orderOf, shortId, skipsCommits, withCheckout } from '../../tree/git/commit-order.ts'
 import { decodeState, markPath, readMark, type StoredMark } from '../../tree/git/mark.ts'
 import type { MergeState } from '../../tree/git/merge.ts'
 
@@ -26,6 +26,8 @@ export interface Marking extends MarkName, Omit<StoredMark, 'kind'>, MarkState {
   isOptional: boolean
   /** See `skipsCommits`. */
   skipsCommits: boolean
+  /** The last commit of the repository before this job. */
+  previous?: AppliedCommit | undefined
 }
 
 /** @returns null if the command works without a mark, as with earlier releases */
@@ -60,7 +62,8 @@ export function markingOf (stored: StoredMark, top: string, checkout: Checkout |
     else throw new ExplainedError(`nothing was written, because ${fault} To take the newer commits back, add --allow-older.`)
   }
   const commits = withCheckout(checkout, marking.commits, order)
-  return { ...marking, commits, skipsCommits: skipsCommits(checkout, marking.commits) }
+  const previous = lastOf(checkout, marking.commits)
+  return { ...marking, commits, previous, skipsCommits: skipsCommits(checkout, marking.commits) }
 }
 
 /**

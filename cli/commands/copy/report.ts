@@ -1,16 +1,19 @@
 /* The output of `apply`. */
 import { count } from '../../../lib/amounts.ts'
 import type { Import } from '../../../presentation/responses.ts'
+import type { Signal } from '../../../model/requests.ts'
 import { stagingLines } from '../../terminal/staging.ts'
 import { planJson, planMarkdown, planText, reportedHeld } from '../../tree/describe-plan.ts'
 import { reachOf } from '../../tree/reach.ts'
 import { undoHint } from '../../writes/listed-changes.ts'
+import { expectLines } from './expected-effects.ts'
 import { describePending, isContradicting } from './other-writers.ts'
 import type { Prepared } from './prepared.ts'
 
 export interface ReportOptions {
   check?: true
   dryRun?: true
+  expect?: Signal[] | undefined
   format: 'text' | 'markdown'
   json?: true
 }
@@ -41,9 +44,10 @@ export function report (prepared: Prepared, result: Import | null, options: Repo
   if (options.json) {
     return planJson(plan, reach, { tenant: folder.top, dryRun, ...result, ...others.length > 0 && { pending: others } })
   }
+  const notes = [...others, ...result?.staging?.stages === undefined ? [] : expectLines(options.expect)]
   const description = options.format === 'markdown'
-    ? planMarkdown(plan, reach, [...others, ...stagingLines(process.stdout, result?.staging)], warnings)
-    : planText(plan, reach) + linesOf(others)
+    ? planMarkdown(plan, reach, [...notes, ...stagingLines(process.stdout, result?.staging)], warnings)
+    : planText(plan, reach) + linesOf(notes)
   const skipped = result?.skippedChecks ?? []
   const note = skipped.length === 0 ? '' : `Not checked, because you cannot make this write: ${skipped.join(', ')}.\n`
   return `${description}${note}${outcomeOf(prepared, result, options)}\n`

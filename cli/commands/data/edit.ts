@@ -148,7 +148,7 @@ async function readDraft ({ path, isText, original, value }: Draft): Promise<Buf
 /** Explains why the draft was not written, and how to write it. */
 function explainFailure (
   error: ExplainedError, { path, isText }: Draft, target: Target, key: string,
-  { revision, for: seconds, propose, stages, emergency }: WriteOptions & { revision: number }
+  { revision, for: seconds, propose, stages, expect, emergency }: WriteOptions & { revision: number }
 ): string {
   const place = keyWords(target, key)
   const flags = [
@@ -156,6 +156,7 @@ function explainFailure (
     seconds !== undefined && ` --for ${seconds}s`,
     propose && ' --propose',
     stages && ` --stages ${shellWord(stagesText(stages))}`,
+    expect && ` --expect ${expect.join()}`,
     emergency && ` --emergency ${shellWord(emergency)}`,
   ].filter(Boolean).join('')
   const put = (at: number): string => `changewell put ${place}${flags} -f ${shellWord(path)} --if-revision ${at}`

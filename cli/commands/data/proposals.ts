@@ -13,6 +13,8 @@ import { isRolling } from '../../../model/proposal-record.ts'
 import { callOnce } from '../../api/call.ts'
 import { explainMissingErasure } from '../../api/old-node.ts'
 import { idArgument, messageOption } from '../../options/arguments.ts'
+import { sendExpected } from '../../api/send-expected.ts'
+import { expectOption } from '../../options/expect.ts'
 import { addNodeCommand, type NodeOptions } from '../../options/node-options.ts'
 import { confirm } from '../../terminal/confirm.ts'
 import { printJson } from '../../terminal/print-json.ts'
@@ -84,6 +86,7 @@ Examples:
   add('renew', 'Propose the same values again, such as those of an outdated proposal, and print the new id. Refuses to take back a later change to another part of a value.')
     .addOption(messageOption())
     .addOption(stagesOption('Use other stages, such as 5%:10m,25%:30m, or none'))
+    .addOption(expectOption('Name other intended effects on requests: failed, refused, slow or idle. Can be repeated.'))
     .action(renew)
   add('erase', 'Remove a secret from a proposal or a rollout that has ended: erase its values, message and reasons. Its people and keys stay. Requires the role admin.')
     .option('--yes', 'Do not ask for confirmation')
@@ -123,7 +126,8 @@ async function renew (id: number, options: DecisionOptions & SubmitOptions): Pro
   const { url, message, stages } = options
   await sendWrite({
     write: async () => {
-      const submitted = await request<Submitted>(url, 'POST', `/proposals/${id}/renew`, { message, stages })
+      const submitted = await sendExpected(options.expect, (expect) => (
+        request<Submitted>(url, 'POST', `/proposals/${id}/renew`, { message, stages, expect })))
       return { type: 'submitted', submitted }
     },
   }, options)

@@ -16,7 +16,7 @@ export default function consumers (command: Command): void {
     .description('Lists the instances that read a tenant or its child tenants, with the revision that each one has applied. ' +
       'The lag is the number of changes that an instance still has to apply.')
     .argument('[tenant]', 'Name of the tenant (default: all tenants that you can read)')
-    .option('--json', 'Print JSON')
+    .option('--json', 'Print JSON, also with the request counters of each instance')
     .action(run)
     .addHelpText('after', `
 States:

@@ -4,6 +4,7 @@ import { count, shortList } from '../../../lib/amounts.ts'
 import type { ProposalSummary, RolloutDetails, RolloutPage } from '../../../presentation/responses.ts'
 import { exposureText } from '../../../presentation/caught.ts'
 import { resultCountsText, resultText, subjectOf, type ShownResults } from '../../../presentation/program-results.ts'
+import { expectText, trafficSentences } from '../../../presentation/requests.ts'
 import { authorText } from '../../../presentation/author-text.ts'
 import { commitText, withCommitLink } from '../../../presentation/commit-text.ts'
 import { isInWaves, returningText } from '../../../presentation/rollout-progress.ts'
@@ -21,7 +22,7 @@ import { printJson } from '../../terminal/print-json.ts'
 import { printRows } from '../../terminal/print-rows.ts'
 import { printWarning } from '../../terminal/print-warning.ts'
 import { describeReachedRollout } from '../../writes/reached-rollout-text.ts'
-import { consumersText, currentStage, eventText, programsTable } from '../../terminal/rollout-text.ts'
+import { consumersText, currentStage, eventText, programsTable, requestsTable } from '../../terminal/rollout-text.ts'
 import { table } from '../../terminal/table.ts'
 import { durationText, timeText } from '../../terminal/time.ts'
 import { rolloutExitCodes, waitForRollout } from '../../writes/wait-for-rollout.ts'
@@ -126,12 +127,14 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
   }
   if (json) return printJson(rollout)
   const { changeCount, unstaged = 0, tenants, author, approver, message, stages, events, gaps } = rollout
-  const { isWatched, verdict, programs = [], results } = rollout
+  const { isWatched, verdict, programs = [], results, requests = [] } = rollout
   const facts = {
     state: stateText(rollout),
     progress: progressText(rollout),
     canaries: rollout.exposure && exposureText(rollout.exposure),
     'last write': isWatched ? 'being watched' : rollout.state === 'applied' ? verdict && `${verdict.result}: ${verdict.summary}` : undefined,
+    requests: (rollout.state === 'applied' && trafficSentences(requests).join(' ')) || undefined,
+    expected: expectText(rollout.expect),
     changes: `${changeCount} in ${tenants.join(', ')}`,
     'not staged': unstaged === 0 ? undefined : `${count(unstaged, 'change')}, only in the last write`,
     author: authorText(author, rollout),
@@ -156,6 +159,7 @@ async function show (id: number, { url, json }: NodeOptions): Promise<void> {
     table([[stageHeading, 'STATE', 'TIME', 'LEFT', 'CHECK', countHeading], ...stageRows]),
     ...programs.length === 0 ? [] : [programsTable(programs)],
     ...results?.programs.length ? [resultsTable(results)] : [],
+    ...requests.length === 0 ? [] : [requestsTable(requests)],
     ...starting.length === 0 ? [] : [starting.map(({ line }) => `${line}\n`).join('')],
     table(events.map((event) => [timeText(event.timestamp), eventText(event)])),
   ].join('\n'))

@@ -53,7 +53,7 @@ export function skipsCommits (checkout: Checkout, applied: AppliedCommit[]): boo
 }
 
 /** A repository that has moved is known by its commits. */
-function lastOf (checkout: Checkout, applied: AppliedCommit[]): AppliedCommit | undefined {
+export function lastOf (checkout: Checkout, applied: AppliedCommit[]): AppliedCommit | undefined {
   return applied.find(({ repository }) => repository === repositoryOf(checkout)) ??
     applied.find(({ id }) => id === checkout.id || checkout.ancestors.includes(id))
 }

@@ -2,6 +2,7 @@ import { shortList } from '../../../../lib/amounts.ts'
 import { commitOf } from '../../../../model/commit.ts'
 import { authorText } from '../../../../presentation/author-text.ts'
 import { commitText, withCommitLink } from '../../../../presentation/commit-text.ts'
+import { expectText } from '../../../../presentation/requests.ts'
 import type { LineChange } from '../../../writes/change-line.ts'
 import type { ProposalEvent } from './event-reader.ts'
 import { changesMax, type Notice } from './notice.ts'
@@ -25,6 +26,8 @@ const verbs: Record<string, string> = { ...rolloutVerbs, outdated: 'is outdated'
 export function eventNotice (event: ProposalEvent, changes: LineChange[]): Notice {
   const { type, sequence, timestamp, identity, ring, reason } = event
   const { id, needsApproval, stages, tenants, author, root, actor, approver, approverRoot, message } = event.proposal
+  const isStart = type === 'proposed' || type === 'started'
+  const { expect } = event.proposal
   const isRollout = !needsApproval || type in rolloutVerbs
   const words = [
     `${isRollout ? 'Rollout' : 'Proposal'} ${id}`,
@@ -38,6 +41,7 @@ export function eventNotice (event: ProposalEvent, changes: LineChange[]): Notic
     message && `"${message}"`,
     withCommitLink(commitText(event.proposal), event.proposal),
     reason && `Reason: ${reason}`,
+    isStart && expect !== undefined ? `Expected: ${expectText(expect)}` : undefined,
   ]
   const review = {
     ...needsApproval && { proposal: id },
@@ -52,9 +56,9 @@ export function eventNotice (event: ProposalEvent, changes: LineChange[]): Notic
     timestamp,
     lines: lines.filter((line) => line !== undefined),
     page: `${isRollout ? 'rollouts' : 'proposals'}/${id}`,
-    fields: { tenants, author, root, actor, ...review, message, identity, ring, reason },
+    fields: { tenants, author, root, actor, ...review, message, identity, ring, reason, expect },
     changes: changes.slice(0, changesMax),
     changeCount: changes.length,
-    isBrief: type !== 'proposed' && type !== 'started',
+    isBrief: !isStart,
   }
 }

@@ -2,6 +2,7 @@ import type { Review } from '../../../../model/access.ts'
 import { stagesText } from '../../../../model/stage-notation.ts'
 import { authorText, bypassText } from '../../../../presentation/author-text.ts'
 import { resultWarnings } from '../../../../presentation/program-results.ts'
+import { alarmOf, expectHint, trafficSentences } from '../../../../presentation/requests.ts'
 import { undoHint } from '../../../writes/listed-changes.ts'
 import { eventNotice } from './event-notice.ts'
 import type { ProposalEvent, SeenProposal } from './event-reader.ts'
@@ -16,7 +17,7 @@ export interface PendingEvent {
 /** A shorter pause is part of a normal rollout, for example while a node restarts. */
 export const pauseMs = 2 * 60_000
 
-const alwaysTold = ['proposed', 'outdated', 'rejected', 'withdrawn', 'expired', 'aborted']
+const alwaysTold = ['proposed', 'outdated', 'rejected', 'withdrawn', 'expired']
 
 /** Reduces a rollout to its start, its end and its trouble. */
 export class RolloutWatch {
@@ -35,9 +36,11 @@ export class RolloutWatch {
     if (type === 'started' || (type === 'approved' && proposal.stages !== undefined)) return startNotice(event, proposal)
     if (type === 'unconfirmed') {
       const untried = proposal.results ? resultWarnings(proposal.results) : []
-      return { ...notice, lines: [...notice.lines, ...untried, undoHint(proposal.revision!)] }
+      const lines = [...notice.lines, ...untried, ...trafficLines(proposal), undoHint(proposal.revision!)]
+      return { ...notice, lines }
     }
-    if (type === 'undone') return isUndoneByCluster(proposal) ? notice : null
+    if (type === 'undone') return isUndoneByCluster(proposal) ? withAlarm(notice, proposal) : null
+    if (type === 'aborted') return withAlarm(notice, proposal)
     if (type === 'paused' && pauseCause === 'frozen') return null
     const needsPerson = type === 'paused' && (pauseCause === 'manual' || pauseCause === 'restored' || identity !== undefined)
     if (needsPerson || alwaysTold.includes(type)) return notice
@@ -81,6 +84,21 @@ function isUndoneByCluster ({ events }: SeenProposal): boolean {
   return events.some(({ type, identity, reason }) => type === 'undone' && identity === undefined && reason !== undefined)
 }
 
+/** The reason of the event already has the program and its figures. */
+function withAlarm (notice: Notice, proposal: SeenProposal): Notice {
+  const alarm = alarmOf(proposal)
+  if (alarm === undefined) return notice
+  const hint = expectHint(alarm, proposal.commit !== undefined)
+  const lines = hint === undefined ? notice.lines : [...notice.lines, hint]
+  return { ...notice, lines, fields: { ...notice.fields, requests: proposal.requests } }
+}
+
+/** A message has few lines, so the sentences share one. */
+function trafficLines ({ requests }: SeenProposal): string[] {
+  const sentences = trafficSentences(requests)
+  return sentences.length === 0 ? [] : [sentences.join(' ')]
+}
+
 function startNotice (event: ProposalEvent, proposal: SeenProposal): Notice {
   const { id, author, stages } = proposal
   const { identity, root, ...rest } = event
@@ -102,7 +120,7 @@ function pauseNotice (event: ProposalEvent, { state, events, changes }: SeenProp
 
 /** Returns null if another event or an undo has ended the rollout. */
 function endNotice (event: ProposalEvent, proposal: SeenProposal): Notice | 'later' | null {
-  const { state, events, isWatched, verdict, revision, stages, changes, results } = proposal
+  const { state, events, isWatched, verdict, revision, stages, changes, results, requests } = proposal
   if (isWatched === true) return 'later'
   const isUndone = state === 'undone' && (verdict === undefined || isUndoneByCluster(proposal))
   if (isUndone || events.some(({ type }) => type === 'unconfirmed')) return null
@@ -113,9 +131,10 @@ function endNotice (event: ProposalEvent, proposal: SeenProposal): Notice | 'lat
     ...notice.lines,
     ...bypass !== undefined ? [bypass] : skipped.length > 0 ? [`STAGES SKIPPED: ${skipped.join(', ')}`] : [],
     ...results === undefined ? [] : resultWarnings(results),
+    ...trafficLines(proposal),
     ...verdict === undefined ? [] : [`${verdict.result === 'good' ? 'Result' : 'Not confirmed'}: ${verdict.summary}`],
     ...state === 'applied' ? [undoHint(revision!)] : [],
   ]
-  const fields = { ...notice.fields, revision, skippedBy: event.identity, result: verdict?.result, results }
+  const fields = { ...notice.fields, revision, skippedBy: event.identity, result: verdict?.result, results, requests }
   return { ...notice, lines, fields }
 }
