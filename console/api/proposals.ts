@@ -63,8 +63,8 @@ async function withProgress (details: ProposalDetails<string>, signal: AbortSign
   const summary = rollout ?? (await readProposals('proposals', { all: 'true', before: String(id + 1), limit: '1' }, signal)).items[0]
   if (summary?.id !== id || summary.state !== state || summary.updatedAt !== updatedAt) return null
   if (summary.erasedAt !== details.erasedAt) return null
-  // A good watch and a withdrawal end without an event, and the summary then omits their fields.
-  const { isWatched, returning, ...unchanged } = details
+  // A good watch, a withdrawal and live figures end without an event, and the summary then omits their fields.
+  const { isWatched, returning, requests, ...unchanged } = details
   return { ...unchanged, ...summary, ...rollout && { rollout, stages: rollout.stages } }
 }
 

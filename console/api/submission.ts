@@ -1,5 +1,6 @@
 /** The choice between a direct write, a proposal and a rollout. Imports, promotions, reverts and undos share it. */
 import type { Import, Submitted } from '../../presentation/responses.ts'
+import type { Signal } from '../../model/requests.ts'
 import type { StageRequest } from '../../model/rollout-record.ts'
 import { ApiError, call } from './call.ts'
 import type { Role } from './caller.ts'
@@ -11,6 +12,8 @@ export interface Submission {
   stages?: StageRequest[]
   /** Starts a rollout if the write reaches a protected tenant. */
   rollout?: boolean
+  /** The intended effects on requests. A direct write ignores them. */
+  expect?: Signal[]
   dryRun?: boolean
   /** The reason for a write that passes protections and freezes */
   emergency?: string

@@ -1,8 +1,9 @@
 import type { ProposalEffects } from '../../presentation/responses.ts'
 import { authorText } from '../../presentation/author-text.ts'
+import { alarmOf } from '../../presentation/requests.ts'
 import { get, url } from '../api/call.ts'
 import { useLoaded } from '../api/load.ts'
-import { useProposal, type Proposal } from '../api/proposals.ts'
+import { isRolling, useProposal, type Proposal } from '../api/proposals.ts'
 import { Commit } from '../parts/commit.tsx'
 import { Moment } from '../parts/moment.tsx'
 import { Failure } from '../parts/notice.tsx'
@@ -17,6 +18,7 @@ import { EffectiveValues } from './proposal/effective-values.tsx'
 import { Effects } from './proposal/effects.tsx'
 import { Erasure } from './proposal/erasure.tsx'
 import { Programs } from './proposal/programs.tsx'
+import { Requests } from './proposal/requests.tsx'
 import { Results } from './proposal/results.tsx'
 import { Stages } from './proposal/stages.tsx'
 import { Timeline } from './proposal/timeline.tsx'
@@ -51,6 +53,11 @@ function Review ({ stored, error, reload }: { stored: Proposal, error: Error | u
   const stages = proposal.stages !== undefined && <Stages proposal={proposal} forecast={effects?.forecast} />
   const results = proposal.rollout?.results ?? proposal.results
   const programs = proposal.rollout?.programs ?? []
+  const counted = proposal.requests ?? []
+  const isLive = isRolling(proposal) || proposal.isWatched === true
+  const requests = counted.length > 0 && <Requests programs={counted} expect={proposal.expect} isLive={isLive} />
+  // The figures of an alarm explain the result.
+  const isExplained = alarmOf(proposal) !== undefined
   return (
     <div class='review'>
       <Path />
@@ -62,9 +69,11 @@ function Review ({ stored, error, reload }: { stored: Proposal, error: Error | u
       </p>
       <Failure error={error} />
       <Decision proposal={proposal} effects={effects} onChange={reload} />
+      {isExplained && requests}
       {deliveries.tenants.length > 0 && <Deliveries {...deliveries} revision={proposal.revision!} />}
       {proposal.exposure !== undefined && <Canaries exposure={proposal.exposure} />}
       {hasStarted && stages}
+      {!isExplained && requests}
       {results !== undefined && <Results results={results} />}
       {programs.length > 0 && <Programs programs={programs} />}
       <div class='columns'>

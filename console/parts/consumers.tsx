@@ -2,6 +2,7 @@ import {
   conditionsIn, gapsOf, probeFailureOf, type Condition, type Consumer, type ConsumerList,
 } from '../../model/consumer.ts'
 import { instanceLabel } from '../../presentation/caught.ts'
+import { requestCountsText } from '../../presentation/requests.ts'
 import { kindOf, labelOf, triedRolloutsOf, type Reporter } from '../../presentation/workloads.ts'
 import { get, url } from '../api/call.ts'
 import { countText, numberText } from '../../lib/amounts.ts'
@@ -25,6 +26,7 @@ const kindMeanings = {
 export function Consumers ({ tenant }: { tenant: string }) {
   const { value, error } = useLoaded((signal) => get<ConsumerList>(url`tenants/${tenant}/consumers?descendants=true&limit=100`, signal), [], 2)
   const total = value === undefined ? 0 : totalOf(value)
+  const hasRequests = value?.consumers.some(({ requests }) => requests !== undefined) === true
   return (
     <section>
       <div class='heading'>
@@ -41,7 +43,7 @@ export function Consumers ({ tenant }: { tenant: string }) {
       )}
       {value !== undefined && total > 0 && (
         <Table
-          label='Instances' headings={['Name', 'State', 'Tenant', 'Revision', 'Lag', 'Last report']}
+          label='Instances' headings={['Name', 'State', 'Tenant', 'Revision', 'Lag', 'Last report', ...hasRequests ? ['Since its start'] : []]}
           rows={value.consumers.map((consumer) => [
             <Name key='name' consumer={consumer} />,
             <Status key='state' consumer={consumer} />,
@@ -49,6 +51,7 @@ export function Consumers ({ tenant }: { tenant: string }) {
             consumer.revision,
             consumer.lag === 0 ? 'none' : `${consumer.lag >= lagMax ? 'at least ' : ''}${countText(consumer.lag, 'change')}`,
             <Moment key='time' time={consumer.reportedAt} />,
+            ...hasRequests ? [consumer.requests ? requestCountsText(consumer.requests) : 'no counters'] : [],
           ])}
         />
       )}

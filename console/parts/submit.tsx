@@ -1,12 +1,14 @@
 /** The end of each form that changes data: it writes, proposes, or starts a rollout. */
 import { useContext, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { Staging, Submitted } from '../../presentation/responses.ts'
+import type { Signal } from '../../model/requests.ts'
 import { parseStages } from '../../model/stage-notation.ts'
 import { ApiError } from '../api/call.ts'
 import { useCaller } from '../api/caller.ts'
 import { useProtections } from '../api/protections.ts'
 import { isRestricted, sendOrStage, type Send, type Submission } from '../api/submission.ts'
 import { EmergencyChoice } from './emergency-choice.tsx'
+import { ExpectChoice } from './expect-choice.tsx'
 import { takeFocus } from './focus.ts'
 import { Forecast } from './forecast.tsx'
 import { FreezeNotice, PageFreezes, ProtectionNotice, useRestrictions, type Target } from './restrictions.tsx'
@@ -80,6 +82,8 @@ export function Submit (props: Props) {
   }
   const [action, text] = firstButton()
   const offersMore = mayWrite && !needsPreview && !isEmergency
+  // A proposal can get the default stages of its tenant.
+  const canRollOut = !isEmergency && (!mayWrite || protections.length > 0 || stages.trim() !== '')
   const isRefused = planner.isFrozen && offersMore
   return (
     <div class='submit'>
@@ -92,6 +96,7 @@ export function Submit (props: Props) {
         </div>
       </div>
       {plan?.forecast !== undefined && <Forecast forecast={plan.forecast} stages={plan.stages!} />}
+      {canRollOut && <ExpectChoice />}
       {offersEmergency && <EmergencyChoice isOn={isEmergency} onChange={setWantsEmergency} />}
       <div class='actions'>
         <button class='primary' value={action} disabled={isDisabled || isRefused} ref={hasFocus ? takeFocus : null} formNoValidate={needsPreview}>
@@ -165,6 +170,7 @@ export function useSubmit (send: Send) {
 function submissionOf (fields: FormData, action: string | null | undefined): Submission {
   const message = String(fields.get('message') ?? '')
   const stages = String(fields.get('stages') ?? '').trim()
+  const expect = fields.getAll('expect') as Signal[]
   const common = message === '' ? {} : { message }
   if (fields.has('emergency')) {
     const emergency = String(fields.get('emergency')).trim()
@@ -173,6 +179,7 @@ function submissionOf (fields: FormData, action: string | null | undefined): Sub
   }
   return {
     ...common,
+    ...expect.length > 0 && { expect },
     ...action === 'propose' && { propose: true },
     ...action === 'plan' && { dryRun: true },
     ...stages === '' ? (action === 'rollout' || action === 'plan') && { rollout: true } : { stages: parseStages(stages) },

@@ -1,11 +1,13 @@
 import { useState } from 'preact/hooks'
 import { deletionsText, isDeletion } from '../../../presentation/differences.ts'
+import { expectText } from '../../../presentation/requests.ts'
 import type { ProposalEffects, Submitted } from '../../../presentation/responses.ts'
 import { proposalLimits } from '../../../model/proposal-record.ts'
 import { call } from '../../api/call.ts'
 import { useCaller } from '../../api/caller.ts'
 import type { Proposal, ProposalKind } from '../../api/proposals.ts'
 import { Cause } from '../../parts/cause.tsx'
+import { ExpectChoice } from '../../parts/expect-choice.tsx'
 import { FormDialog } from '../../parts/form-dialog.tsx'
 import { Moment } from '../../parts/moment.tsx'
 import { Notice } from '../../parts/notice.tsx'
@@ -36,7 +38,7 @@ interface Props {
 
 /** The state of a proposal in words, and the actions that the node offers to the caller. */
 export function Decision ({ proposal, effects, onChange }: Props) {
-  const { state, actions, replacedBy, revision, expiresAt } = proposal
+  const { state, actions, replacedBy, revision, expiresAt, expect } = proposal
   const { headline, fact, reason, advice, isBlocked = false } = verdictOf(proposal, effects, useCaller())
   const [chosen, setChosen] = useState<Action | 'undo'>()
   const conflict = state === 'outdated' ? reason?.match(/at revision (\d+)$/)?.[1] : undefined
@@ -48,6 +50,7 @@ export function Decision ({ proposal, effects, onChange }: Props) {
           <div role='status'>
             <p><b>{headline}</b></p>
             {fact !== undefined && <p class='fact'>{fact}</p>}
+            {expect !== undefined && <p>Expected: {expectText(expect)}.</p>}
             <Cause rollout={{ ...proposal, reason }} canaries={proposal.exposure?.canaries} />
           </div>
           <p class='muted'>
@@ -96,8 +99,8 @@ function Confirmation ({ action, proposal, onChange, onClose }: Omit<Props, 'eff
     await send({ plan, ...reason !== '' && { reason } })
     onClose()
   }
-  const renew = async (): Promise<void> => {
-    const submitted = await (await send({})).json() as Submitted
+  const renew = async (form: FormData): Promise<void> => {
+    const submitted = await (await send({ expect: form.getAll('expect') })).json() as Submitted
     location.hash = link([submitted.needsApproval ? 'proposals' : 'rollouts', String(submitted.id)])
   }
   const deletes = (action === 'approve' || action === 'finish') && changes.some(isDeletion)
@@ -105,6 +108,7 @@ function Confirmation ({ action, proposal, onChange, onClose }: Omit<Props, 'eff
     <FormDialog title={`${label} #${id}`} action={label} onSubmit={action === 'renew' ? renew : decide} onClose={onClose}>
       <p><b>{extentText(proposal)}.</b> {effect}</p>
       {deletes && <Notice kind='warning'><b>This deletes {deletionsText(changes)}.</b></Notice>}
+      {action === 'renew' && proposal.stages !== undefined && <ExpectChoice initial={proposal.expect} />}
       {action !== 'renew' && (
         <label>
           {action === 'reject' ? 'Reason' : 'Reason (optional)'}

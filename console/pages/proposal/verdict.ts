@@ -1,5 +1,8 @@
 import { exposureText, isCaught } from '../../../presentation/caught.ts'
 import { resultWarnings } from '../../../presentation/program-results.ts'
+import {
+  alarmOf, alarmSentences, expectHint, secondTryText, trafficSentences, type Alarm,
+} from '../../../presentation/requests.ts'
 import { countsOf, returningText, triedText, workloadsOf } from '../../../presentation/rollout-progress.ts'
 import type { Caller, ProposalEffects } from '../../../presentation/responses.ts'
 import { patternCovers } from '../../../model/tenant-pattern.ts'
@@ -21,9 +24,19 @@ export interface Situation {
 }
 
 export function verdictOf (proposal: Proposal, effects: ProposalEffects | undefined, caller: Caller): Situation {
-  const situation = situationOf(proposal, effects, caller)
+  const alarm = alarmOf(proposal)
+  const usual = situationOf(proposal, effects, caller)
+  const situation = alarm === undefined ? usual : withAlarm(usual, alarm, proposal)
   const { returning } = proposal
   return returning === undefined ? situation : { ...situation, advice: `The cluster is ${returningText(returning)}.` }
+}
+
+/** The sentences of the alarm replace the stored reason, which has the same figures. */
+function withAlarm ({ headline, fact, advice }: Situation, alarm: Alarm, { state, commit }: Proposal): Situation {
+  const figures = alarmSentences(alarm).join(' ')
+  if (state === 'paused') return { headline: 'Paused after a first alarm', fact: figures, advice: secondTryText }
+  const sentences = [fact, advice, expectHint(alarm, commit !== undefined)]
+  return { headline, fact: figures, advice: sentences.filter((each) => each !== undefined).join(' ') }
 }
 
 function situationOf (proposal: Proposal, effects: ProposalEffects | undefined, caller: Caller): Situation {
@@ -79,9 +92,10 @@ function openSituation (proposal: Proposal, effects: ProposalEffects | undefined
 }
 
 function appliedSituation (proposal: Proposal): Situation {
-  const { approver, isWatched, verdict, results } = proposal
+  const { approver, isWatched, verdict, results, requests } = proposal
   const [first, ...others] = results === undefined ? [] : resultWarnings(results)
-  const fact = others.length === 0 ? first : `${first} The results below name the others.`
+  const untried = others.length === 0 ? first : `${first} The results below name the others.`
+  const fact = [untried ?? '', ...trafficSentences(requests)].join(' ').trim() || undefined
   const approval = approver === undefined ? 'It needed no approval.' : `Approved by ${approverText(proposal)}.`
   if (isWatched === true) return { headline: 'Watching the last write', advice: `${approval} The cluster undoes the write if it harms the instances.` }
   const headlines = { good: 'Applied', bad: 'Applied, but harmful', unknown: 'Applied, but not confirmed' }
