@@ -87,7 +87,7 @@ function versionOfStep ({ step }: WriteDraft): number {
 function versionOfRollout (rollout: Rollout | undefined): number {
   if (rollout === undefined) return 3
   if (hasAny(rollout, 'results', 'expect', 'requests')) return 6
-  if (rollout.trial !== undefined && hasAny(rollout.trial, 'repairing', 'returned')) return 6
+  if (rollout.trial && hasAny(rollout.trial, 'repairing', 'returned', 'alarms')) return 6
   if (rollout.withdrawal !== undefined) return 5
   if (hasAny(rollout, 'watchSeconds', 'trial', 'retry')) return 4
   return rollout.stages.some((stage) => isTrialStage(stage) || stage.source !== undefined) ? 4 : 3

@@ -35,6 +35,34 @@ export interface ProgramRequests extends Comparison {
   alarm?: Signal
 }
 
+/** The last alarm of one program in a trial. Its rules are in model/traffic/alarm.ts. */
+export interface Alarm extends Comparison {
+  signal: Signal
+  /**
+   * - `returning`: the instances lose the change, and show whether they recover
+   * - `retrying`: the program tries the change again, for long enough to repeat the fault
+   * - `dismissed`: it has the change again, because the problem had another cause
+   * - `final`: the rollout aborts
+   */
+  state: 'returning' | 'retrying' | 'dismissed' | 'final'
+  /** The number of its alarms so far. */
+  count: number
+  /** One of them has come or gone with the change, so the next such alarm is final. */
+  isBlamed: boolean
+  /** The processes that had the change at these alarms. */
+  picks: string[]
+  /** In `returning`: the time of the cluster at the alarm, or when the last one lost the change. */
+  at: number
+  /** The time for which the worst instance had had the change. */
+  afterMs: number
+  /** The time after a change in which the requests of an instance do not count. */
+  startMs: number
+  /** The instances also had the values of another rollout. */
+  isShared?: true
+  /** Its instances have not got their requests back with the earlier values. */
+  ignoresIdle?: true
+}
+
 /** The number of programs whose figures a rollout shows and stores. */
 export const requestsListedMax = 100
 

@@ -73,7 +73,7 @@ export interface Rollout {
   results?: Results
   /** Since cluster version 6: the intended effects on requests, which raise no alarm. */
   expect?: Signal[]
-  /** Since cluster version 6: the figures as of the last write, or of an abort by the leader. */
+  /** Since cluster version 6: the figures of the last write, or of an abort or an undo that they have caused. */
   requests?: ProgramRequests[]
   /** The end of the watch of the last write. */
   outcome?: Pick<Verdict, 'result' | 'summary'>

@@ -1,4 +1,5 @@
 /* A trial gives the values of a rollout to processes that the cluster picks. See docs/internals/proposals.md. */
+import type { Alarm } from './requests.ts'
 
 /** The part of a rollout that says which processes have its trial. */
 export interface Trial {
@@ -23,6 +24,8 @@ export interface Trial {
    * whether they recover. Each has the time of the cluster at which it did.
    */
   returned?: Record<string, number>
+  /** Since cluster version 6: the programs whose requests have been worse with the change. */
+  alarms?: Record<string, Alarm>
 }
 
 export const trialLimits = {

@@ -7,7 +7,7 @@ import { currentStageOf, rolloutLimits, type Retry } from '../rollout-record.ts'
 import type { Baseline, Verdict } from '../verdict/types.ts'
 import type { Watch } from '../verdict/watch.ts'
 import { errorCodeOf, pauseCauseOf } from './causes.ts'
-import type { Advance, LookFacts } from './facts.ts'
+import type { Advance, LookFacts, RequestFacts } from './facts.ts'
 import type { HealthLog } from './health-log.ts'
 import { currentOf, firstLate, isStarting, type Phase } from './phases.ts'
 import { failureOf, pauseFor, reasonOf, shortText, type Failure, type Pause } from './reasons.ts'
@@ -94,11 +94,13 @@ export function decide (phase: Phase, look: Look): Action {
     case 'confirming':
       return waitForReports(look)
     case 'advancing':
-      return waitForLastWave(look) ?? waitForProof(look) ?? { type: 'advance' }
+      return waitForLastWave(look) ?? waitForProof(look) ?? waitForRequests(look) ??
+        { type: 'advance' }
     case 'resuming':
       return { type: 'resume' }
     case 'widening':
-      return waitForLastWave(look) ?? { type: 'start-wave', advance: phase.advance }
+      return waitForLastWave(look) ?? waitForRequests(look) ??
+        { type: 'start-wave', advance: phase.advance }
     case 'confirmed':
       return { type: 'confirm-stage', habits: phase.current.habits }
     case 'baking':
@@ -127,7 +129,7 @@ function giveUp (phase: Phase, look: Look): Action {
 function awaitedOf ({ name }: Phase, { record, facts, tracker }: Look): string {
   const late = firstLate(facts)
   if (late !== undefined) return reasonOf(late.verdict, record)
-  const doubt = facts.judged.at(-1)?.doubt
+  const doubt = facts.judged.at(-1)?.doubt ?? facts.requests.doubt
   if (doubt) return doubt
   const isWaveDue = name === 'widening' || name === 'advancing'
   if (isWaveDue && tracker.waitsForBudget) return 'too many instances restart for other reasons'
@@ -230,11 +232,17 @@ function waitForProof ({ facts }: Look): Action | null {
   return isUnproven ? { type: 'wait', lookAgainMs: lastLookMs } : null
 }
 
+function waitForRequests ({ facts }: Look): Action | null {
+  return facts.requests.doubt === null ? null : { type: 'wait' }
+}
+
 /** A stage passes after its time, when all its consumers have reported once more. */
 function passOrBake (verdict: Verdict, look: Look): Action {
   const { stage } = look.tracker
   const lookAgainMs = nextLookMsOf(stage)
-  if (isOver(stage) && verdict.result === 'good') return { type: 'pass-stage', lookAgainMs }
+  if (isOver(stage) && verdict.result === 'good') {
+    return waitForRequests(look) ?? { type: 'pass-stage', lookAgainMs }
+  }
   const { bakedMs, waitedMs } = unstoredTimesOf(look)
   const hasContinued = waitedMs < 0
   const mustStore = hasContinued || Math.max(bakedMs, waitedMs) > timesStoreMs
@@ -273,6 +281,7 @@ export interface LastWriteVerdicts {
   guarded: Verdict
   /** Null without a health check. */
   health: HealthLog | null
+  requests: Pick<RequestFacts, 'failure' | 'doubt'>
 }
 
 export type LastWriteAction =
@@ -289,8 +298,9 @@ export type LastWriteAction =
  * @param watch it has counted the time of this look, and has got `pass` if `guarded` is good
  */
 export function decideLastWrite (
-  record: ProposalRecord, { overall, guarded, health }: LastWriteVerdicts, watch: Watch
+  record: ProposalRecord, verdicts: LastWriteVerdicts, watch: Watch
 ): LastWriteAction {
+  const { overall, guarded, health, requests } = verdicts
   const { result, summary } = guarded
   if (result === 'bad') {
     const failure = failureOf(guarded, record)
@@ -301,6 +311,8 @@ export function decideLastWrite (
     return { type: 'end', result: 'unknown', summary: 'a later write has replaced its values' }
   }
   if (health?.failure) return { type: 'undo', reason: health.failure }
+  if (requests.failure !== null) return { type: 'undo', ...requests.failure }
+  if (requests.doubt !== null && !watch.isOverdue()) return { type: 'wait' }
   const hasEnded = result === 'good' ? watch.phase === 'done' : watch.isOverdue()
   if (!hasEnded) return { type: 'wait' }
   if (overall.result === 'bad') {

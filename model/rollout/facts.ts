@@ -19,6 +19,7 @@ export interface LookFacts {
   setback: Setback | null
   /** Set if the current stage needs more processes. */
   nextWave: Advance | null
+  requests: RequestFacts
   /** The reason why the author may no longer make the write. */
   authorRefusal: string | null
   /** The rollout was started in another cluster. */
@@ -48,6 +49,20 @@ export interface Judged {
   outlier?: Failure | null
   /** Describes an instance that may turn out to be such an outlier. */
   doubt?: string | null
+}
+
+/** What the request counters say about the instances with the values. */
+export interface RequestFacts {
+  /** Set after a final alarm. */
+  failure: Failure | null
+  /** The instances of that alarm also had the values of another rollout. */
+  isShared: boolean
+  /** Set while a program has lost the values after an alarm. */
+  pause: Pause | null
+  /** Describes a program that needs more requests. No stage ends and no wave starts meanwhile. */
+  doubt: string | null
+  /** The rollout waits for the end of an alarm, which has its own time limits. */
+  hasOwnDeadline: boolean
 }
 
 /** The reason for a second attempt. */

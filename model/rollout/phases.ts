@@ -53,8 +53,9 @@ export interface Memory {
 const lateMsMax = 60_000
 
 export function phaseOf (record: ProposalRecord, facts: LookFacts, memory: Memory): Phase {
-  const { setback, freeze, nextWave } = facts
-  const failure = findFailure(record, facts, memory)
+  const { freeze, nextWave } = facts
+  const setback = facts.setback ?? setbackOfRequests(facts)
+  const failure = findFailure(record, { ...facts, setback }, memory)
   if (failure !== null) return { name: 'failing', failure, setback }
 
   if (record.rollout!.isHeld === true || facts.isRestored) return { name: 'held' }
@@ -105,6 +106,12 @@ export function lateSinceOf (
   return memory.lateSince ?? facts.now
 }
 
+function setbackOfRequests ({ requests: { failure, isShared } }: LookFacts): Setback | null {
+  if (failure === null || !isShared) return null
+  const verdict = { summary: failure.reason, suspects: { count: 0, instances: [] } }
+  return { verdict, explanation: 'another rollout can be the cause', isAlone: true }
+}
+
 function findFailure (record: ProposalRecord, facts: LookFacts, memory: Memory): Failure | null {
   const { setback, judged, authorRefusal } = facts
   if (setback !== null) {
@@ -113,8 +120,8 @@ function findFailure (record: ProposalRecord, facts: LookFacts, memory: Memory):
   }
   const bad = judged.find(({ verdict }) => endsStage(verdict))
   if (bad !== undefined) return failureOf(bad.verdict, record)
-  const outlier = judged.at(-1)?.outlier
-  if (outlier) return outlier
+  const other = judged.at(-1)?.outlier ?? facts.requests.failure
+  if (other !== null) return other
   const reason = record.events.length > proposalLimits.events
     ? 'the rollout has paused too often'
     : memory.health?.failure ?? authorRefusal
@@ -122,6 +129,7 @@ function findFailure (record: ProposalRecord, facts: LookFacts, memory: Memory):
 }
 
 function obstacleOf (record: ProposalRecord, facts: LookFacts, { health }: Memory): Pause | null {
+  if (facts.requests.pause !== null) return facts.requests.pause
   const late = firstLate(facts)
   if (late?.verdict.cause === 'incomplete') {
     const { gaps } = late.verdict

@@ -152,7 +152,8 @@ export class Tracker implements Memory {
     else watch.interruptWaiting()
   }
 
-  #countWaiting ({ lookedAt, judged }: LookFacts): void {
+  #countWaiting ({ lookedAt, judged, requests }: LookFacts): void {
+    if (requests.hasOwnDeadline) return this.stage.watch.interruptWaiting()
     const isReturning = judged.some(({ verdict }) => verdict.isReturning)
     this.stage.watch.countWaiting(lookedAt, { isReturning })
   }

@@ -1,10 +1,12 @@
 /* The changes of the record that the actions of a rollout make. */
+import type { ProgramRequests } from '../requests.ts'
 import type { NewEvent, ProposalRecord, Transition } from '../proposal-record.ts'
 import {
   currentStageOf, labelOf, withCurrentStage, withoutTrial, type Retry, type Rollout, type Stage,
 } from '../rollout-record.ts'
 import type { Trial } from '../trial.ts'
 import type { Watch } from '../verdict/watch.ts'
+import { pauseCauseOf } from './causes.ts'
 import type { Action } from './decide.ts'
 import type { Advance } from './facts.ts'
 
@@ -59,6 +61,23 @@ export function transitionOfPlaces (
   return { state: record.state, rollout: { ...baked, trial } }
 }
 
+/**
+ * @param trial after a step of an alarm
+ * @param requests the figures, which a final alarm stores
+ */
+export function transitionOfAlarm (
+  trial: Trial, requests: ProgramRequests[] | undefined, record: ProposalRecord, watch: Watch
+): Transition {
+  const transition = transitionOfPlaces(trial, record, watch)
+  const rollout = transition.rollout!
+  const states = Object.values(trial.alarms!).map(({ state }) => state)
+  if (states.includes('final')) {
+    return { ...transition, rollout: { ...rollout, ...requests && { requests } } }
+  }
+  const endsPause = pauseCauseOf(record) === 'recovering' && !states.includes('returning')
+  return endsPause ? withEvent({ type: 'resumed' }, rollout) : transition
+}
+
 function withEvent (event: NewEvent, rollout: Rollout): Transition {
   const isPaused = event.type === 'paused' || rollout.isHeld === true
   return { state: isPaused ? 'paused' : 'running', event, rollout }
@@ -73,7 +92,7 @@ function withWait ({ waitedMs: stored, ...rollout }: Rollout, waitedMs: number):
 }
 
 /** The state machine deletes the overrides of the rings. */
-function secondAttemptOf (rollout: Rollout, retry: Retry): Rollout {
+function secondAttemptOf ({ requests, ...rollout }: Rollout, retry: Retry): Rollout {
   const reset = ({ habits, ...stage }: Stage): Stage => ({ ...stage, state: 'pending', bakedMs: 0 })
   return { ...withoutTrial(rollout), stages: rollout.stages.map(reset), retry }
 }

@@ -11,7 +11,7 @@ export interface Size {
   spares?: number
   /** No protection demands stages for its tenant. */
   isCheap: boolean
-  /** Its probes can show a fault that the verdict would tolerate. */
+  /** Its probes can show a fault that the verdict would tolerate, or it counts its requests. */
   canHaveOutlier?: boolean
 }
 
@@ -26,7 +26,7 @@ export interface Wave {
   counts: number[]
   /** Its processes are canaries for other programs, or no stage follows in which they can fail. */
   isLong: boolean
-  /** It is the last one, and a program can have an outlier, so a probe needs time to fail. */
+  /** It is the last one, and a program can have an outlier, so probes and requests need time. */
   awaitsProbes?: boolean
 }
 

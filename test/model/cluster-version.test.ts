@@ -45,6 +45,9 @@ const writes: Case[] = [
   [6, rollout({ results: {} })],
   [6, rollout({ trial: { repairing: '1 web' } })],
   [6, rollout({ trial: { returned: {} } })],
+  [6, rollout({ trial: { alarms: {} } })],
+  [6, rollout({ requests: [] })],
+  [6, rollout({ expect: ['refused'] })],
 ]
 
 const casesByKind: Record<string, Case[]> = {

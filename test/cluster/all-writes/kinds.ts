@@ -55,7 +55,7 @@ const settingFields: AllOf<keyof Omit<Settings, 'protections' | 'freezes'> | key
 }
 const rolloutFields: AllOf<keyof Rollout> = {
   stages: 1, unstaged: 1, lease: 1, overrides: 1, clusterId: 1, isHeld: 1, waitedMs: 1, watchSeconds: 1, trial: 1,
-  withdrawal: 1, exposure: 1, retry: 1, results: 1, outcome: 1,
+  withdrawal: 1, exposure: 1, retry: 1, results: 1, expect: 1, requests: 1, outcome: 1,
 }
 const stageFields: AllOf<keyof Stage> = {
   ring: 1, seconds: 1, check: 1, percent: 1, source: 1, group: 1, rings: 1, state: 1, bakedMs: 1, habits: 1,

@@ -45,6 +45,11 @@ export class Host {
     this.link.after(random.below(1000), () => this.#tick())
   }
 
+  /** The time since it has got its present values. */
+  get ageMs (): number {
+    return this.#program.site.now - this.#appliedAt
+  }
+
   get isReady (): boolean {
     return !this.hasEnded && this.#hasPassed && this.#report.readiness?.state === 'ready'
   }
@@ -96,6 +101,8 @@ export class Host {
     if (this.hasEnded) return
     this.#probe(ageMs >= startMs && harm === undefined && !this.isBroken, ageMs)
     this.#checkLease()
+    const requests = this.#program.serve?.(this)
+    if (requests !== undefined) this.#report.requests = requests
   }
 
   #suffer (harm: Harm | undefined): void {
@@ -114,7 +121,7 @@ export class Host {
 
   #probe (passes: boolean, ageMs: number): void {
     const report = this.#report
-    const before = JSON.stringify(report)
+    const before = this.#news()
     const { revision, trial } = this.#state!
     const failed = this.#hasPassed || ageMs > readyTimeoutMs ? 'unready' : 'starting'
     if (report.readiness) report.readiness = { state: passes ? 'ready' : failed }
@@ -124,7 +131,13 @@ export class Host {
       if (this.hasChange && trial !== undefined) this.#program.triedSeconds++
       if (this.#left !== undefined) report.rejected = { revision, reason: 'cut off', trial: this.#left, cutOff: true }
     }
-    if (JSON.stringify(report) !== before) this.link.send()
+    if (this.#news() !== before) this.link.send()
+  }
+
+  /** A change of this text needs a report. */
+  #news (): string {
+    const { readiness, revision, trial, rejected } = this.#report
+    return `${readiness?.state} ${revision} ${trial} ${rejected?.revision}`
   }
 
   #checkLease (): void {

@@ -1,4 +1,5 @@
 /* A shared default, staging and protected production, with the real driver of rollouts and a virtual clock. */
+import type { RequestCounts } from '../../../model/requests.ts'
 import type { StageRequest } from '../../../model/rollout-record.ts'
 import { Random } from '../../support/random.ts'
 import { Cluster } from '../weather/cluster.ts'
@@ -24,6 +25,8 @@ export class Program {
   harm: { kind: Harm, afterMs: number } | undefined
   /** The effect of the earlier values. */
   repairable: Harm | undefined
+  /** Serves the requests of one second, and returns the counters of the process. */
+  serve: ((host: Host) => RequestCounts) | undefined
   /** Includes those that have ended. */
   readonly all: Host[] = []
   /** The sum of the times for which its processes have been ready with the trial. */
@@ -124,7 +127,7 @@ export class Site {
 
   async until (condition: () => unknown): Promise<void> {
     for (let seconds = 0; !condition(); seconds++) {
-      if (seconds > 7200) throw new Error(`no end: ${this.story}`)
+      if (seconds > 4 * 3600) throw new Error(`no end: ${this.story}`)
       await this.pass(1)
     }
   }

@@ -87,6 +87,7 @@ export class Rollouts implements Feed {
     this.#driver = new RolloutDriver({
       ...context,
       listConsumers: (_, query) => this.#inquiries().list(query),
+      members: viewContext.members,
       async viewTrial ({ id, rollout }) {
         const view = await viewOf(viewContext, '', await effects.of(id), { id, trial: rollout!.trial })
         const judge = view.judge.bind(view)

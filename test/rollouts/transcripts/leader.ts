@@ -77,6 +77,7 @@ export class Leader {
       judge: (_, query) => this.#read('verdicts', () => (
         processes.judge({ ...query, writtenAt: query.writtenAt - this.skippedMs }))),
       listConsumers: (_, query) => this.#read('lists', () => processes.list(query)),
+      members,
       viewTrial: async ({ id, rollout }) => {
         const effect = await effects.of(id)
         return await viewOf({ database, members, time }, '', effect, { id, trial: rollout!.trial })

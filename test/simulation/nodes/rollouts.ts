@@ -72,6 +72,7 @@ export class NodeRollouts {
         // Few rollouts reach their last write before the end of the faults.
         ...(query.isLeased === true ? isUnreachable() : random.chance(0.05)) && { processes: [], gaps },
       }, query)),
+      members,
       viewTrial,
       checkHealth: () => delayed(isUnreachable() ? { result: 'unknown', reason: 'no response' } : { result: 'good' }),
       authorRefusal: () => null,

@@ -1,18 +1,24 @@
 /* Describes the processes in the rosters for the choice of canaries. */
 import { Slices } from '../../../../lib/pacing/slices.ts'
 import { refusedParts } from '../../../../model/trial.ts'
+import type { Served } from '../../../../model/traffic/counts.ts'
 import type { Facts, Process } from '../../../../model/verdict/types.ts'
 import { ownerOf } from '../../../fairness/owner.ts'
 import type { Presence } from './process-list.ts'
 import { stuckMs } from './facts.ts'
 import { ReadBudget } from './read-budget.ts'
 import type { ReadingContext } from './reading.ts'
+import { unpackServed } from './request-history.ts'
 import { programOf } from './sighting.ts'
 import { groupsOf } from './survey.ts'
 import { TenantSurvey } from './tenant-survey.ts'
 
 /** A process, without relation to a write. With `wasUnwell`, it is unready, or lacks or rejects committed values. */
 export interface Member extends Process, Pick<Presence, 'pick' | 'sentTrial' | 'trialAt' | 'isOpening' | 'lacksStream'> {
+  /** See `processKey`. */
+  key: string
+  /** Undefined unless it runs, and its last report has counters. */
+  served?: Served | undefined
   tenantId: number
   trialEndedAt?: number | undefined
   inherit: boolean
@@ -47,6 +53,8 @@ export async function membersOf (presences: Presence[], context: Omit<ReadingCon
       const lacking = canBeStuck ? (await survey.progressOf(report))!.lag.first : undefined
       const rejectsCommitted = rejected !== undefined && refused.length === 0
       members.push({
+        key: presence.key,
+        served: end === undefined ? presence.served && unpackServed(presence.served) : undefined,
         tenant: tenant.name,
         tenantId: tenant.id,
         name,

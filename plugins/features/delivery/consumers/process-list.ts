@@ -4,6 +4,7 @@ import { sharePart } from '../../../../model/trial.ts'
 import type { End } from '../../../../model/verdict/types.ts'
 import type { Progress } from './recorder.ts'
 import { missedReportsMax, type Report } from './reports.ts'
+import type { PackedServed } from './request-history.ts'
 import type { Rosters, Sightings } from './rosters.ts'
 import { isReporting, refusedReturnMs, wasRefused, withoutAnonymousPast, type Roster, type Sighting } from './sighting.ts'
 
@@ -12,6 +13,8 @@ export interface Presence extends Pick<Sighting, 'key' | 'startedAt' | 'reported
   report: Report
   end: End | undefined
   probe?: Probe | undefined
+  /** Only from a node that has just responded. */
+  served?: PackedServed | undefined
   /** The run of a node with which the process is missing. */
   missingWith?: Roster
   pick?: string | undefined
@@ -71,9 +74,9 @@ export class ProcessList {
 
   /** @param offsetMs converts the times of the sender to those of this node */
   addProgress (list: Progress[], offsetMs: number): void {
-    for (const [key, time, revision, trail] of list) {
+    for (const [key, time, ...facts] of list) {
       const at = time + offsetMs
-      if (at >= (this.#progress.get(key)?.[1] ?? 0)) this.#progress.set(key, [key, at, revision, trail])
+      if (at >= (this.#progress.get(key)?.[1] ?? 0)) this.#progress.set(key, [key, at, ...facts])
     }
   }
 
@@ -158,9 +161,9 @@ export class ProcessList {
     const progress = this.#progress.get(key)
     const isFresh = progress !== undefined && (isReporting(newest) || progress[1] > newest.reportedAt)
     const stored: Progress = [key, newest.reportedAt, newest.report!.revision, newest.trail ?? []]
-    const [, reportedAt, revision, trail] = isFresh ? progress : stored
+    const [, reportedAt, revision, trail, served] = isFresh ? progress : stored
     const report = Object.assign({}, newest.report!, { revision }, firstRejectionOf(sightings, revision))
-    const presence: Presence = { key, startedAt, reportedAt, report, trail, recovery, end: undefined }
+    const presence: Presence = { key, startedAt, reportedAt, report, trail, served, recovery, end: undefined }
     presence.probe = probeOf(newest, sightings)
     if (report.stopped && !isFresh) Object.assign(presence, reportedEndOf(report, newest.endedAt!))
     else if (revoked && !isFresh) Object.assign(presence, { revoked, end: endAt('lost', newest.endedAt!) })

@@ -1,11 +1,12 @@
 import { sharePart } from '../../../../model/trial.ts'
 import { Tally } from '../../../../storage/rows/tally.ts'
 import { missedReportsMax, placesOf, withFirstRejected, type Report } from './reports.ts'
+import { RequestHistory, type PackedServed } from './request-history.ts'
 import type { Rosters } from './rosters.ts'
 import { isReporting, processKeyOf, recentRefusalOf, type Roster, type Sighting } from './sighting.ts'
 
-/** The key of a running process, the time of its last report, its revision, and some revisions before it. */
-export type Progress = [key: string, reportedAt: number, revision: number, trail: number[]]
+/** The key of a running process, the time of its last report, its revision, some revisions before it, and its requests. */
+export type Progress = [key: string, reportedAt: number, revision: number, trail: number[], served?: PackedServed]
 
 const trailMax = 4
 
@@ -20,6 +21,8 @@ export class Recorder {
   /** For each process that reports, a function that returns true while its credentials can read the tenant. */
   readonly #reporting = new Map<Sighting, () => boolean>()
   readonly #reportingByOwner = new Tally()
+  /** New counters are no news, so they are not part of the roster. */
+  readonly #requests = new WeakMap<Sighting, RequestHistory>()
   /** The number of open streams of each process. The limit for streams bounds this map. */
   readonly #streams = new Map<string, number>()
   #awakeSince = 0
@@ -54,6 +57,7 @@ export class Recorder {
       sighting.trail = [...trail.slice(1 - trailMax), previous.revision]
     }
     noteReadiness(sighting, report.workload === true ? this.#newestOf(sighting) : sighting, report, at)
+    this.#countRequests(sighting, report, at)
     sighting.report = withFirstRejected(report, previous)
     sighting.reportedAt = at
     sighting.endedAt = report.stopped ? at : undefined
@@ -161,10 +165,20 @@ export class Recorder {
     for (const [sighting, isAuthorized] of this.#reporting) {
       const { key, tenants, reportedAt, report, trail } = sighting
       if (tenant !== 0 && !tenants.includes(tenant)) continue
-      if (isAuthorized()) found.push([key, Math.round(reportedAt), report!.revision, trail ?? []])
+      const progress: Progress = [key, Math.round(reportedAt), report!.revision, trail ?? []]
+      if (report!.requests !== undefined) progress.push(this.#requests.get(sighting)!.pack())
+      if (isAuthorized()) found.push(progress)
       else this.#end(Object.assign(sighting, { revoked: true }), reportedAt)
     }
     return found
+  }
+
+  #countRequests (sighting: Sighting, { requests, trial }: Report, at: number): void {
+    if (requests === undefined) return
+    const hasTrial = (trial ?? sighting.trial) !== undefined
+    const history = this.#requests.get(sighting)
+    if (history === undefined) this.#requests.set(sighting, new RequestHistory(requests, at, hasTrial))
+    else history.add(requests, at, hasTrial)
   }
 
   /** A consumer without an id has returned after its goodbye. The earlier run gets a key of its own. */

@@ -19,6 +19,7 @@ import { authorRefusal } from './author.ts'
 import { checksOf } from './checks.ts'
 import { detailOf } from './problem-detail.ts'
 import { conflictWrite } from './keeper.ts'
+import { requestsOf } from './live-requests.ts'
 import { locate, type LocatedProposal } from './locate.ts'
 import { isVisible, Permitted, type ProposalAction } from './permitted.ts'
 import { asAutomatic, conditionalWrite, conflictCodes, finalWrite, stepWrite } from './step-writes.ts'
@@ -136,13 +137,13 @@ async function applyingWrite (
 }
 
 /** No program counts as tried, because none has had its full time. */
-async function finishedEarly (
-  { database, trials }: FastifyInstance, request: FastifyRequest, record: ProposalRecord
-): Promise<Rollout> {
+async function finishedEarly (app: FastifyInstance, request: FastifyRequest, record: ProposalRecord): Promise<Rollout> {
+  const { database, trials } = app
   const finished = finishedRollout(database, record.rollout!)
   if (database.clusterVersion < 6) return finished
   const outlook = new Outlook(database, await trials.view(request.owner, record), finished)
-  return { ...finished, results: outlook.finalResults(false) }
+  const requests = await requestsOf(app, record)
+  return { ...finished, results: outlook.finalResults(false), ...requests && { requests } }
 }
 
 /** The write that starts a rollout has no operations, so the leader would check nothing. */

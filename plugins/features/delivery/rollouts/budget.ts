@@ -70,6 +70,20 @@ export class Budget {
     return this.#reserve(record, withoutPicks(trial, fitting))
   }
 
+  /**
+   * Returns the trial without those places of one program that return now, and reserves their
+   * room. Returns null if none does.
+   */
+  fitTakeBack (record: ProposalRecord, view: TrialView, programId: string): Trial | null {
+    const trial = view.trial!
+    const running = ({ id, places }: ReachedProgram): Unit[] => places.flatMap(({ unit }) => (
+      id === programId && isRunning(unit) ? [unit!] : []))
+    this.#reserved.delete(record.id)
+    const { waiting } = this.#sort(view, running)
+    const due = trial.places[programId]!.map(currentPickOf).filter((pick) => !waiting.has(pick))
+    return due.length === 0 ? null : this.#reserve(record, withoutPicks(trial, new Set(due)))
+  }
+
   #reserve ({ id, version }: ProposalRecord, trial: Trial): Trial {
     this.#reserved.set(id, { version, trial })
     return trial

@@ -1,6 +1,7 @@
 import {
   isRolling, isWatched, isWithdrawing, type ProposalRecord,
 } from '../../../../model/proposal-record.ts'
+import type { ProgramRequests } from '../../../../model/requests.ts'
 import { currentStageOf } from '../../../../model/rollout-record.ts'
 import { Rounds } from '../proposals/rounds.ts'
 import { Budget } from './budget.ts'
@@ -45,6 +46,13 @@ export class RolloutDriver {
    */
   nextLook (id: number): Promise<void> {
     return this.#term?.runs.get(id)?.nextLook() ?? Promise.resolve()
+  }
+
+  /** Returns the figures of a rollout that runs or is watched, as of its last look. */
+  requestsOf (id: number): ProgramRequests[] | undefined {
+    const record = this.#context.database.proposals.byId.get(id)
+    const run = this.#term?.lastWrites.get(id) ?? this.#term?.runs.get(id)
+    return record && run?.requestsOf(record)
   }
 
   /**

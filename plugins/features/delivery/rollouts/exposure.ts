@@ -27,10 +27,14 @@ export function exposureOf (
   // Other instances can have had the values in an earlier trial.
   if (record.events.some(endsTrial)) return undefined
 
-  const canaries = programs.flatMap((program) => canariesOf(program, part!))
+  const placed = picksOf(trial)
+  // These have had the values until an alarm.
+  const suspects = new Set(Object.values(trial.alarms ?? {})
+    .flatMap(({ picks }) => picks.filter((pick) => !placed.has(pick))))
+  const canaries = programs.flatMap((program) => canariesOf(program, part!, suspects))
   // The record also has the places whose process no node knows.
-  const tried = Math.max(canaries.length, picksOf(trial).size)
-  const others = programs.flatMap(othersOf)
+  const tried = Math.max(canaries.length, placed.size + suspects.size)
+  const others = programs.flatMap(othersOf).filter(({ pick }) => !suspects.has(pick!))
   const isTotalKnown = !isIncomplete && !others.some(({ isWorkload }) => isWorkload)
 
   // The readers of a rollout have rights for the names at its start.
@@ -57,10 +61,13 @@ function rankOf ({ failure }: Canary): number {
 }
 
 /** The processes of one place count as one instance if they have the same name. */
-function canariesOf ({ places, units, returned }: ReachedProgram, part: string): Canary[] {
+function canariesOf (
+  { places, units, returned }: ReachedProgram, part: string, suspects: ReadonlySet<string>
+): Canary[] {
   const canaries = returned.map(({ head: { tenant, name, instance } }): Canary => (
     { tenant, name, instance, failure: 'unready' }))
-  for (const { picks } of places) {
+  const former = [...units.keys()].filter((pick) => suspects.has(pick))
+  for (const picks of [...places.map((place) => place.picks), ...former.map((pick) => [pick])]) {
     const byName = new Map<string, Canary>()
     for (const { head } of picks.flatMap((pick) => units.get(pick) ?? [])) {
       const { tenant, name, instance, isSpare } = head

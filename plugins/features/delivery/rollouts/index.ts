@@ -22,6 +22,7 @@ async function rollouts (app: FastifyInstance): Promise<void> {
   const driver = new RolloutDriver({
     ...context,
     listConsumers: consumers.list,
+    members: consumers.members,
     judge: consumers.judge,
     viewTrial: (record) => trials.view(ownerOfProposal(record), record),
     checkHealth: (check, target) => callHealthCheck(check, target, closing.signal),
@@ -39,6 +40,7 @@ async function rollouts (app: FastifyInstance): Promise<void> {
     await Promise.race([looks, sleep(waitMs, undefined, { ref: false })])
     return database.revision
   })
+  raft.leaderQueries.handle('rollout-requests', (id) => driver.requestsOf(id as number) ?? null)
   const alarms = new RolloutAlarms({ ...context, judge: consumers.judge })
   consumers.onRejection = (report) => {
     const refused = refusedParts(report)

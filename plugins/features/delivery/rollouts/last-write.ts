@@ -3,6 +3,7 @@ import {
   writeOf, type NewEvent, type ProposalRecord, type Transition,
 } from '../../../../model/proposal-record.ts'
 import { noReach, type GuardReach } from '../../../../model/protection.ts'
+import type { ProgramRequests } from '../../../../model/requests.ts'
 import type { Rollout } from '../../../../model/rollout-record.ts'
 import { decideLastWrite, type LastWriteVerdicts } from '../../../../model/rollout/decide.ts'
 import { HealthLog } from '../../../../model/rollout/health-log.ts'
@@ -17,6 +18,7 @@ import { ownerOfProposal } from '../../../../storage/rows/proposals.ts'
 import type { VerdictQuery } from '../consumers/inquiries.ts'
 import { assertApplied, conflictCodes, stepWrite } from '../proposals/step-writes.ts'
 import type { RolloutContext } from './context.ts'
+import { LastRequests } from './last-requests.ts'
 import { lastTargetsOf } from './last-targets.ts'
 import { queryFor } from './queries.ts'
 import { updateHealth } from './stage-health.ts'
@@ -26,6 +28,9 @@ const lookMs = 1000
 
 /** The interval between two calls of a health check. */
 const healthMs = 5000
+
+/** The interval between two readings of the request counters. */
+const requestsMs = 3000
 
 /** A new plan of the undo can succeed after these errors. */
 const temporaryCodes: readonly ProblemCode[] = [...conflictCodes, 'WRITE_TIMEOUT', 'HOOK_FAILED']
@@ -38,7 +43,9 @@ export class LastWriteRun {
   readonly #term: number
   readonly #watch: Watch
   readonly #health: HealthLog | null
+  readonly #requests = new LastRequests()
   #checkedAt = -Infinity
+  #countedAt = -Infinity
   #habits: Baseline[] | undefined
   #lookAt = 0
   /** The ids of the guarded tenants that the undo would change, as of one state of the guards. */
@@ -53,6 +60,10 @@ export class LastWriteRun {
 
   isDue (): boolean {
     return this.#context.now() >= this.#lookAt
+  }
+
+  requestsOf (record: ProposalRecord): ProgramRequests[] | undefined {
+    return this.#requests.figures(record)
   }
 
   /** @throws the error of a read or a write. A later call tries again. */
@@ -80,7 +91,7 @@ export class LastWriteRun {
       case 'warn':
         return await this.#warn(record, action)
       case 'end':
-        return await this.#end(record, { rollout: withOutcome(record, action) })
+        return await this.#end(record, { rollout: this.#withOutcome(record, action) })
     }
   }
 
@@ -102,7 +113,16 @@ export class LastWriteRun {
         return await lastTargetsOf(this.#context, record, narrowed, stage, check)
       })
     }
-    return { overall, guarded: guarded ?? overall, health: this.#health }
+    await this.#countRequests(record, query, lookedAt)
+    const requests = this.#requests.facts
+    return { overall, guarded: guarded ?? overall, health: this.#health, requests }
+  }
+
+  async #countRequests (record: ProposalRecord, query: VerdictQuery, now: number): Promise<void> {
+    if (record.rollout!.requests === undefined || now < this.#countedAt + requestsMs) return
+    const scope = await this.#narrowToGuards(record, query) ?? query
+    this.#requests.read(record, await this.#context.members(ownerOfProposal(record), scope))
+    this.#countedAt = now
   }
 
   #isHealthDue ({ cause }: Verdict, now: number): boolean {
@@ -168,7 +188,7 @@ export class LastWriteRun {
   async #undoWrite (record: ProposalRecord, failure: Failure): Promise<WriteDraft> {
     const { reason, failedTenant } = failure
     const { database } = this.#context
-    const rollout = withOutcome(record, { result: 'bad', summary: reason })
+    const rollout = this.#withOutcome(record, { result: 'bad', summary: reason })
     const event: NewEvent = { type: 'undone', reason, ...failedTenant && { failedTenant } }
     const step = stepWrite(record, { state: 'undone', event, rollout, term: this.#term })
     const whole = await readWholeWrite(database, writeOf(record)!.revision, () => {})
@@ -191,15 +211,17 @@ export class LastWriteRun {
   /** Leaves the write in place, and tells people. */
   #warn (record: ProposalRecord, outcome: WatchOutcome): Promise<void> {
     const event = { type: 'unconfirmed', reason: outcome.summary } as const
-    return this.#end(record, { rollout: withOutcome(record, outcome), event })
+    return this.#end(record, { rollout: this.#withOutcome(record, outcome), event })
   }
 
   async #end (record: ProposalRecord, end: Pick<Transition, 'rollout' | 'event'>): Promise<void> {
     const transition = { state: record.state, term: this.#term, ...end }
     assertApplied(await this.#context.propose(stepWrite(record, transition)))
   }
-}
 
-function withOutcome ({ rollout }: ProposalRecord, { result, summary }: WatchOutcome): Rollout {
-  return { ...rollout!, outcome: { result, summary: shortText(summary) } }
+  #withOutcome (record: ProposalRecord, { result, summary }: WatchOutcome): Rollout {
+    const requests = this.requestsOf(record)
+    const outcome = { result, summary: shortText(summary) }
+    return { ...record.rollout!, outcome, ...requests && { requests } }
+  }
 }

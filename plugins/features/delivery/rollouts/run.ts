@@ -2,6 +2,7 @@ import type {
   ProposalContent, ProposalRecord, Transition,
 } from '../../../../model/proposal-record.ts'
 import type { Freeze } from '../../../../model/protection.ts'
+import type { ProgramRequests } from '../../../../model/requests.ts'
 import { decide, idleLookMs } from '../../../../model/rollout/decide.ts'
 import type { Advance, LookFacts } from '../../../../model/rollout/facts.ts'
 import type { HealthLog } from '../../../../model/rollout/health-log.ts'
@@ -9,7 +10,7 @@ import { firstLate, phaseOf, type Phase } from '../../../../model/rollout/phases
 import type { Failure } from '../../../../model/rollout/reasons.ts'
 import { Tracker } from '../../../../model/rollout/tracker.ts'
 import {
-  transitionOf, transitionOfAdvance, transitionOfPlaces,
+  transitionOf, transitionOfAdvance, transitionOfAlarm, transitionOfPlaces,
 } from '../../../../model/rollout/transitions.ts'
 import type { Trial } from '../../../../model/trial.ts'
 import type { WriteDraft } from '../../../../model/types.ts'
@@ -29,6 +30,7 @@ import { planNextStep, type LastWrite } from './next-step.ts'
 import { Outages } from './outages.ts'
 import { waitsForOther, waitsForWithdrawal } from './overlap.ts'
 import { updateHealth } from './stage-health.ts'
+import { TrialRequests } from './trial-requests.ts'
 import { isRefusal, phaseAfterRefusal } from './write-errors.ts'
 
 /** The interval between two looks while a wave waits for the budget. */
@@ -51,6 +53,7 @@ export class RolloutRun {
   readonly #budget: Budget
   readonly #tracker: Tracker
   readonly #outages: Outages
+  readonly #requests: TrialRequests
   /** As of the start of the last look, or of the last own step. */
   #record: ProposalRecord
   #lookAt = 0
@@ -67,6 +70,7 @@ export class RolloutRun {
     this.#record = record
     this.#tracker = new Tracker(record.rollout!)
     this.#outages = new Outages(record.rollout!)
+    this.#requests = new TrialRequests(context, budget)
   }
 
   isDue (record: ProposalRecord): boolean {
@@ -76,6 +80,10 @@ export class RolloutRun {
   /** True while new processes wait for a look. */
   get isAwaited (): boolean {
     return this.#waiters.length > 0
+  }
+
+  requestsOf (record: ProposalRecord): ProgramRequests[] | undefined {
+    return this.#requests.figures(record)
   }
 
   /** Asks for a look, and resolves when it has filled the places of the trial. */
@@ -101,12 +109,14 @@ export class RolloutRun {
     const consumers = await audiences.survey((stage) => tracker.timingOf(stage, lookedAt))
     const hasNewFreezes = database.settings.freezes !== this.#frozen?.list
     if (hasNewFreezes && !isHeld) await this.#findFreeze()
+    if (view !== null && await this.#followAlarms(view, isHeld)) return
     const isClearing = await waitsForWithdrawal(this.#context, this.#record)
     const facts: LookFacts = {
       ...consumers,
       lookedAt,
       now: now(),
       time: time(),
+      requests: this.#requests.facts(this.#record),
       authorRefusal: authorRefusal(this.#record),
       isRestored,
       freeze: this.#frozen?.freeze,
@@ -144,6 +154,21 @@ export class RolloutRun {
     } finally {
       for (const resolve of waiters) resolve()
     }
+  }
+
+  /** Returns true after a step, which outdates the view. */
+  async #followAlarms (view: TrialView, isHeld: boolean): Promise<boolean> {
+    const record = this.#record
+    const tracker = this.#tracker
+    this.#requests.read(record, view)
+    const mayWiden = !isHeld && this.#frozen?.freeze === undefined
+    const trial = this.#requests.nextTrial({ record, view, mayWiden })
+    if (trial === null) return false
+    tracker.hasReachedAll = false
+    const figures = this.#requests.figures(record, trial)
+    await this.#step(transitionOfAlarm(trial, figures, record, tracker.stage.watch))
+    this.#lookAgainIn(0)
+    return true
   }
 
   async #storePlaces (trial: Trial): Promise<void> {
@@ -196,6 +221,7 @@ export class RolloutRun {
     const content = await readProposalContent(database.store, record.id)
     const hasTrials = database.clusterVersion >= 4
     const view = observation.view ?? (hasTrials ? await viewTrial(record) : null)
+    if (view !== null && observation.view === null) this.#requests.read(record, view)
     const audiences = new Audiences(this.#context, record, view)
     try {
       const { hasReachedAll } = this.#tracker
@@ -250,7 +276,9 @@ export class RolloutRun {
   async #makeLastWrite (content: ProposalContent, { reason, results }: LastWrite): Promise<void> {
     const { database } = this.#context
     const event = { type: 'finished', ...reason !== undefined && { reason } } as const
-    const rollout = finishedRollout(database, this.#record.rollout!, results)
+    const requests = this.requestsOf(this.#record)
+    const counted = { ...this.#record.rollout!, ...requests && { requests } }
+    const rollout = finishedRollout(database, counted, results)
     const write = finalWrite(this.#record, content, {
       state: 'applied', event, rollout, term: this.#term,
     })

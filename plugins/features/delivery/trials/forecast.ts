@@ -32,6 +32,8 @@ interface TriedProgram extends ProgramNames {
   hasCanary: boolean
   /** False if one of the instances has no readiness probe. */
   hasProbe: boolean
+  /** False if no instance reports request counters. */
+  hasRequests: boolean
   /** An extra instance tries the values. */
   hasSpare: boolean
 }
@@ -219,6 +221,7 @@ function triedProgramsOf (rows: Row[], stages: readonly Stage[]): TriedProgram[]
       stages: stages.map((_, at) => sumOf(ownRows, ({ pickedByStage }) => pickedByStage[at]!)),
       hasCanary: hasSpare || ownRows.some(keepsOthers),
       hasProbe: ownRows.every(hasProbes),
+      hasRequests: ownRows.some(({ program }) => program.members.some(({ served }) => served)),
       hasSpare,
     }
   })

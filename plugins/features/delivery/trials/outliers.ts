@@ -16,7 +16,9 @@ const soonMs = 300_000
 /** The verdict tolerates no fault among fewer instances. */
 const toleratingSizeMin = 3
 
+/** Requests can also show a fault that only the last wave has, such as an overload. */
 export function canHaveOutlier ({ members }: ReachedProgram): boolean {
+  if (members.some(({ served }) => served)) return true
   return members.filter(({ end, probe }) => end === undefined && probe).length >= toleratingSizeMin
 }
 

@@ -13,6 +13,7 @@ import { decide, findProposal, type Decision } from '../../proposals/act.ts'
 import { authorRefusal } from '../../proposals/author.ts'
 import { locate } from '../../proposals/locate.ts'
 import { renew } from '../../proposals/renew.ts'
+import { requestsOf } from '../../proposals/live-requests.ts'
 import { jsonBytesWith } from '../../../../../model/json/raw-json.ts'
 import { effectsRoute } from './effects.ts'
 import { eraseRoute } from './erase.ts'
@@ -73,7 +74,7 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
       blocked: (record.state === 'open' && authorRefusal(app.access, record)) || undefined,
       skipsSchemas: content.skipsSchemas,
       results: record.rollout?.results,
-      requests: record.rollout?.requests,
+      requests: await requestsOf(app, record),
       events: record.events.map((event) => renderEvent(request, record, event)),
     }
     return sendJson(reply, jsonBytesWith(fields, { changes: await renderChanges(record, content) }))
@@ -96,7 +97,8 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
     const record = await findRollout(request, request.params.id)
     const shown = renderProposal(request, record)
     const events = record.events.map((event) => renderEvent(request, record, event))
-    return { ...shown, ...await renderProgress(request, record, shown.stages!), events }
+    const [progress, requests] = await Promise.all([renderProgress(request, record, shown.stages!), requestsOf(app, record)])
+    return { ...shown, ...progress, ...requests && { requests }, events }
   })
 
   for (const [decision, { of, summary, description }] of Object.entries(decisions) as Array<[Decision, typeof decisions['approve']]>) {

@@ -1,0 +1,119 @@
+import type { RequestCounts } from '../requests.ts'
+import { between, nothing, plus, Window, type Period, type Served } from './counts.ts'
+import type { Sample } from './rule.ts'
+
+/** One process, in one look of the leader. */
+export interface Reading {
+  key: string
+  reportedAt: number
+  /** Undefined after its end, and while its reports have no counters. */
+  served: Served | undefined
+  /** It has been given the change. */
+  hasChange: boolean
+  /** It has confirmed the values that it has been given. */
+  isConfirmed: boolean
+  /** The last time at which it has become ready. */
+  readyAt: number
+  /** It had the change at the last alarm. */
+  isSuspect: boolean
+}
+
+/** Caches and pools are cold for this time after a start or a change. */
+export const coldMs = 15_000
+
+/** A fault that starts late would drown in all earlier requests, so recent ones count separately. */
+const recentMs = 45_000
+
+/** The time that shows how an instance is doing without the change. */
+const beforeMs = 20_000
+
+/** Sorts the requests of one process into those with a change and those without it. */
+export class Account {
+  reading: Reading
+  /** Since when it has been given its present values, and since when it has confirmed them. */
+  changedAt: number
+  confirmedAt: number
+  /** Stands still while it has the change. */
+  past = nothing
+  /** Its last requests without the change. */
+  before = new Window(beforeMs)
+  #whole = { own: nothing, others: nothing }
+  #recent = { own: new Window(recentMs), others: new Window(recentMs) }
+  /** The requests of the others since its last counted report. */
+  #pending = nothing
+  #last: { counters: RequestCounts, at: number } | undefined
+
+  constructor (reading: Reading, now: number) {
+    this.reading = reading
+    this.changedAt = this.confirmedAt = now
+    this.past = reading.served?.past ?? nothing
+  }
+
+  /** Returns the requests since the last reading. */
+  read (reading: Reading, now: number): Period {
+    this.#follow(reading, now)
+    const { served, reportedAt, hasChange } = reading
+    const last = this.#last
+    // A node that the process has left can still have an older report.
+    if (served === undefined || reportedAt <= (last?.at ?? -Infinity)) return nothing
+    this.#last = { counters: served.counters, at: reportedAt }
+    if (!hasChange) this.past = served.past
+    if (last === undefined) return nothing
+    const period = between(last.counters, served.counters, reportedAt - last.at)
+    if (!hasChange && reading.isConfirmed && last.at >= this.confirmedAt) this.before.add(period)
+    return period
+  }
+
+  /**
+   * Counts the result of `read` for the change. Returns false while the process is cold.
+   *
+   * @param others the requests of the instances without the change, in the same look
+   * @param startMs the time after the change that never counts
+   */
+  count (own: Period, others: Period, startMs: number): boolean {
+    const { reportedAt, isConfirmed, readyAt, served } = this.reading
+    const warmAt = isConfirmed ? Math.max(this.confirmedAt, readyAt) + coldMs : -Infinity
+    const isWarm = reportedAt - own.ms >= Math.max(this.changedAt + startMs, warmAt)
+    if (!isWarm || served === undefined) {
+      this.#pending = nothing
+      return false
+    }
+    this.#pending = plus(this.#pending, others)
+    if (own.ms === 0) return true
+    const beside = { ...this.#pending, ms: own.ms }
+    this.#pending = nothing
+    this.#whole = { own: plus(this.#whole.own, own), others: plus(this.#whole.others, beside) }
+    this.#recent.own.add(own)
+    this.#recent.others.add(beside)
+    return true
+  }
+
+  /** @param othersRate the usual requests of the instances without the change, per millisecond */
+  samples (othersRate: number): { whole: Sample, recent: Sample } {
+    const facts = {
+      past: this.past,
+      before: this.before.sum,
+      usualPart: othersRate === 0 ? 0 : this.usualRate / othersRate,
+      isStarting: !this.reading.isConfirmed,
+    }
+    const recent = { own: this.#recent.own.sum, others: this.#recent.others.sum }
+    return { whole: { ...facts, ...this.#whole }, recent: { ...facts, ...recent } }
+  }
+
+  get usualRate (): number {
+    return this.past.total / Math.max(1, this.past.ms)
+  }
+
+  #follow (reading: Reading, now: number): void {
+    const { hasChange, isConfirmed } = this.reading
+    this.reading = reading
+    if (reading.hasChange === hasChange && reading.isConfirmed === isConfirmed) return
+    // The failures of a start say nothing once it has succeeded.
+    this.#whole = { own: nothing, others: nothing }
+    this.#recent = { own: new Window(recentMs), others: new Window(recentMs) }
+    this.confirmedAt = now
+    if (reading.hasChange === hasChange) return
+    this.changedAt = now
+    if (!reading.hasChange) this.before = new Window(beforeMs)
+  }
+}

@@ -1,0 +1,139 @@
+import type { Comparison, Signal } from '../requests.ts'
+import { Account, coldMs, type Reading } from './account.ts'
+import { countsOf, nothing, plus, sum, type Period } from './counts.ts'
+import { doubtEvidence, findWorse, referenceOf, strongestOf, type Finding } from './rule.ts'
+
+export interface Terms {
+  /** The evidence that an alarm needs. */
+  evidence: number
+  ignored: readonly Signal[]
+  /** The time after the change that never counts, even if the process does not get ready. */
+  startMs: number
+  /** The time for which the first instance must have run with the change. */
+  watchMs: number
+}
+
+export type Assessment =
+  | { result: 'good' }
+  /** No further instance should get the change yet. */
+  | { result: 'unknown', reason: string }
+  /** `afterMs` is the time for which the worst instance has had the change. */
+  | { result: 'worse', finding: Finding, afterMs: number }
+
+/** These times leave three reports that count. */
+export const usualTimes = { startMs: coldMs + 5000, watchMs: coldMs + 20_000 }
+
+/** The longest time for which an unclear difference holds up a rollout. */
+const doubtMsMax = 180_000
+
+/** The counters in a report can be this old. */
+const scrapeMs = 3000
+
+/** An alarm waits this long for the reports of the other instances. A quiet workload needs it. */
+const othersMsMax = 35_000
+
+/** The leader's memory of the requests of one program in one rollout. It has no clock. */
+export class Ledger {
+  #accounts = new Map<string, Account>()
+  #past = nothing
+  /** All counted requests. They outlast the accounts. */
+  #own = nothing
+  #others = nothing
+  /** The first confirmation of the change. Null while no instance has it. */
+  #triedAt: number | null = null
+  #worseSince: number | null = null
+  #doubtMs = 0
+  #assessedAt = Infinity
+
+  /** The accounts of the processes that had the change at the last alarm, and still report. */
+  get suspects (): Account[] {
+    return this.#where(({ isSuspect, served }) => isSuspect && served !== undefined)
+  }
+
+  get figures (): Comparison {
+    return { with: countsOf(this.#own), without: referenceOf(this.#own, this.#others, this.#past) }
+  }
+
+  /** Call this in each look. It forgets the processes without a reading. */
+  read (readings: Reading[], now: number, { startMs }: Pick<Terms, 'startMs'>): void {
+    this.#accounts = new Map(readings.map((reading) => (
+      [reading.key, this.#accounts.get(reading.key) ?? new Account(reading, now)])))
+    const periods = new Map<Account, Period>()
+    for (const reading of readings) {
+      const account = this.#accounts.get(reading.key)!
+      periods.set(account, account.read(reading, now))
+    }
+
+    const others = sum(this.#control.map((account) => periods.get(account)!))
+    const changed = this.#changed
+    const counted = changed.filter((account) => account.count(periods.get(account)!, others, startMs))
+    this.#own = plus(this.#own, sum(counted.map((account) => periods.get(account)!)))
+    if (counted.length > 0) this.#others = plus(this.#others, others)
+    // A new process has no past, so that of its predecessors stays.
+    const past = sum([...this.#accounts.values()].map((account) => account.past))
+    if (past.total >= this.#past.total / 2) this.#past = past
+
+    if (changed.some(({ reading }) => reading.isConfirmed)) this.#triedAt ??= now
+  }
+
+  /** Call this when all instances have lost the change. The figures then start again. */
+  restart (): void {
+    this.#own = this.#others = nothing
+    this.#triedAt = this.#worseSince = null
+    this.#doubtMs = 0
+  }
+
+  /** Call this after `read`. */
+  assess (now: number, terms: Terms): Assessment {
+    const sinceLastMs = Math.max(0, now - this.#assessedAt)
+    this.#assessedAt = now
+    const worse = this.#findWorse(now, terms)
+    const evidence = worse?.finding.evidence ?? 0
+    this.#worseSince = evidence > terms.evidence ? this.#worseSince ?? now : null
+    if (worse !== null && this.#worseSince !== null) {
+      if (this.#haveOthersReported(this.#worseSince, now)) return { result: 'worse', ...worse }
+      return { result: 'unknown', reason: 'its requests look worse' }
+    }
+    if (this.#triedAt !== null && now < this.#triedAt + terms.watchMs) {
+      return { result: 'unknown', reason: 'its requests are still being counted' }
+    }
+    if (evidence <= doubtEvidence || this.#doubtMs >= doubtMsMax) return { result: 'good' }
+    this.#doubtMs += sinceLastMs
+    return { result: 'unknown', reason: 'its requests may be worse' }
+  }
+
+  #findWorse (now: number, { ignored }: Terms): { finding: Finding, afterMs: number } | null {
+    const changed = this.#changed
+    const othersRate = this.#control.reduce((rate, { usualRate }) => rate + usualRate, 0)
+    const samples = changed.map((account) => account.samples(othersRate))
+    const finding = strongestOf([
+      findWorse(samples.map(({ whole }) => whole), this.#past, ignored),
+      findWorse(samples.map(({ recent }) => recent), this.#past, ignored),
+    ])
+    if (finding === null) return null
+    const at = samples.findIndex(({ whole, recent }) => [whole, recent].includes(finding.worst))
+    return { finding, afterMs: now - changed[at]!.changedAt }
+  }
+
+  /** An outage of all instances shows first in the report that happens to come first. */
+  #haveOthersReported (since: number, now: number): boolean {
+    return now >= since + othersMsMax ||
+      this.#control.every(({ reading }) => reading.reportedAt >= since + scrapeMs)
+  }
+
+  get #changed (): Account[] {
+    return this.#where(({ hasChange }) => hasChange)
+  }
+
+  /** The instances without the change. One that it may have damaged would excuse the next one. */
+  get #control (): Account[] {
+    const all = this.#where(({ hasChange, isConfirmed, served }) => (
+      !hasChange && isConfirmed && served !== undefined))
+    const untouched = all.filter(({ reading }) => !reading.isSuspect)
+    return untouched.length > 0 ? untouched : all
+  }
+
+  #where (test: (reading: Reading) => boolean): Account[] {
+    return [...this.#accounts.values()].filter(({ reading }) => test(reading))
+  }
+}

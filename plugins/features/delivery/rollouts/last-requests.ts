@@ -1,0 +1,65 @@
+import { writeOf, type ProposalRecord } from '../../../../model/proposal-record.ts'
+import type { ProgramRequests } from '../../../../model/requests.ts'
+import type { RequestFacts } from '../../../../model/rollout/facts.ts'
+import { usualTimes } from '../../../../model/traffic/ledger.ts'
+import { alarmEvidence } from '../../../../model/traffic/rule.ts'
+import type { Member, Members } from '../consumers/members.ts'
+import {
+  alarmProblem, describe, listFigures, ProgramLedgers, type AlarmFigures, type Position,
+} from './program-ledgers.ts'
+
+/** A trial that has ended this long before the first look has not ended with the last write. */
+const endMs = 60_000
+
+/**
+ * Judges the instances that get a change only with the last write, such as the pods of a workload.
+ * Their past is the only reference, and there is no second try.
+ */
+export class LastRequests {
+  facts: Pick<RequestFacts, 'failure' | 'doubt'> = { failure: null, doubt: null }
+  readonly #ledgers = new ProgramLedgers()
+  #alarms = new Map<string, AlarmFigures>()
+  #startedAt: number | undefined
+
+  read (record: ProposalRecord, { members, now }: Members): void {
+    const { requests = [], expect = [] } = record.rollout!
+    const tried = new Map(requests.map((each) => [keyOf(each), each.with.total]))
+    const startedAt = this.#startedAt ??= now
+    const isNewToChange = ({ sentTrial, trialEndedAt = -Infinity, isSpare }: Member): boolean => (
+      !isSpare && sentTrial === undefined && trialEndedAt < startedAt - endMs)
+    const { revision } = writeOf(record)!
+    const positionOf = (member: Member): Position => (
+      { hasChange: true, isConfirmed: member.revision >= revision, isSuspect: false })
+    const readers = members.filter((each) => tried.has(keyOf(each)) && isNewToChange(each))
+    this.#ledgers.read(readers, now, positionOf, () => usualTimes)
+
+    const programs = this.#ledgers.all
+    const terms = { ...usualTimes, evidence: alarmEvidence(programs.length), ignored: expect }
+    const assessed = programs.map((program) => ({ program, ...program.ledger.assess(now, terms) }))
+    const worse = assessed.filter((each) => each.result === 'worse')
+    // Among many programs whose canaries ran well, one is likely to have an incident of its own.
+    const tolerates = worse.length <= Math.floor(programs.length / 4)
+    const blamed = worse.filter(({ program }) => !tolerates || tried.get(keyOf(program)) === 0)
+    this.#alarms = new Map(blamed.map(({ program, finding }) => [program.id, finding]))
+    const [first] = blamed
+    const doubt = assessed.find((each) => each.result === 'unknown')
+    this.facts = {
+      failure: first ? describe(first.program, alarmProblem(first.finding), record) : null,
+      doubt: doubt ? describe(doubt.program, doubt.reason, record).reason : null,
+    }
+  }
+
+  /** Returns the stored figures. Those of the watch replace them after an alarm, or if they are 0. */
+  figures (record: ProposalRecord): ProgramRequests[] | undefined {
+    const watched = this.#ledgers.figures(record, (id) => this.#alarms.get(id)) ?? []
+    const all = record.rollout!.requests?.map((stored) => {
+      const own = watched.find((each) => keyOf(each) === keyOf(stored))
+      return own !== undefined && (own.alarm !== undefined || stored.with.total === 0) ? own : stored
+    })
+    return all && listFigures(all)
+  }
+}
+
+function keyOf ({ tenant, name }: Pick<ProgramRequests, 'tenant' | 'name'>): string {
+  return JSON.stringify([tenant, name])
+}
