@@ -29,6 +29,15 @@ t.test('reports rarely for a workload only while nothing has happened for longer
   t.equal(intervalAfter(60, workload), undefined, 'during the watch')
 })
 
+t.test('reports often again for a workload that is compared with its extra pod', async (t) => {
+  const workload = readyConsumer({ id: 'a'.repeat(16), role: 'workload' })
+  t.equal(intervalAfter(600, workload), 30)
+  t.equal(workload.stayActive(), true, 'a report is due')
+  t.equal(intervalAfter(60, workload), undefined)
+  t.equal(workload.stayActive(), false)
+  t.equal(intervalAfter(600, workload), 30)
+})
+
 t.test('keeps the usual interval for a spare with a trial, and for other consumers', async (t) => {
   const spare = readyConsumer({ id: 'a'.repeat(16), role: 'spare' })
   spare.trials.add(5, '1.5')

@@ -4,6 +4,7 @@
  */
 import { createRequire } from 'node:module'
 import { decide } from '../../cli/commands/agent/controller/rules/decide.ts'
+import { networkOf } from '../../cli/commands/agent/controller/rules/metrics.ts'
 import { idOf, type Action, type Collection, type Feed, type Plan } from '../../cli/commands/agent/controller/rules/types.ts'
 
 const mergePatch = createRequire(import.meta.url)('json-merge-patch')
@@ -100,7 +101,7 @@ export class Scene {
     this.remove(this.find('Pod', `${name}-${at}`))
     const metadata = { ...structuredClone(spec.template.metadata), name: `${name}-${at}`, ownerReferences: [{ ...owner, controller: true }] }
     if (kind === 'Deployment') metadata.labels = { ...metadata.labels, 'pod-template-hash': '5d9c' }
-    return this.add({ kind: 'Pod', metadata, status })
+    return this.add({ kind: 'Pod', metadata, status, network: networkOf(spec.template.spec) })
   }
 
   add (object: any): any {
@@ -185,7 +186,7 @@ export class Scene {
     const { verb, kind, name } = action
     const body = JSON.parse(JSON.stringify(action.body))
     const found = this.find(kind, name)
-    if (verb === 'create') this.add({ kind, ...body, ...kind === 'Pod' && { status: statuses.starting } })
+    if (verb === 'create') this.add({ kind, ...body, ...kind === 'Pod' && { status: statuses.starting, network: networkOf(body.spec) } })
     if (verb === 'delete') this.remove(found)
     if (verb === 'apply') own(found, 'changewell', Object.keys(body.data))
     if (verb !== 'patch') return

@@ -255,6 +255,13 @@ export class Consumer {
     return isNew
   }
 
+  /** Keeps the usual interval of reports for a while. Returns true if it may have been longer. */
+  stayActive (): boolean {
+    const wasQuiet = performance.now() - this.#activeAt > quiet.afterMs
+    this.#activeAt = performance.now()
+    return wasQuiet
+  }
+
   /** Returns true if the list is new. */
   setKeepsSealed (collections: readonly string[]): boolean {
     const before = this.#keepsSealed

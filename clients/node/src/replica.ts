@@ -464,6 +464,15 @@ export class Replica extends EventEmitter<Events> {
   }
 
   /**
+   * Lets the workload of a controller report at the usual interval, as after a change.
+   *
+   * @internal
+   */
+  reportOften (): void {
+    if (this.#consumer?.stayActive() === true) this.#reporter.request()
+  }
+
+  /**
    * Sets `consumer.requests` of an open replica. Has no effect without a consumer.
    *
    * @internal

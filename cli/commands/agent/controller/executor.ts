@@ -47,7 +47,7 @@ export class Executor {
       const key = `${warning.about.metadata.uid} ${warning.message}`
       const last = warned.get(key) ?? this.#warned.get(key) ?? -Infinity
       const isDue = now - last > warningMs
-      if (isDue) this.#publish(warning)
+      if (isDue) this.publish(warning)
       warned.set(key, isDue ? now : last)
     }
     this.#warned = warned
@@ -60,7 +60,7 @@ export class Executor {
     try {
       await this.#api.call({ verb, kind, name, body, query: { fieldManager } })
       this.failures.delete(id)
-      if (notice !== undefined) this.#publish(notice)
+      if (notice !== undefined) this.publish(notice)
     } catch (error) {
       const { message } = error as Error
       const status = error instanceof KubernetesError ? error.status : 0
@@ -76,7 +76,7 @@ export class Executor {
     }
   }
 
-  #publish ({ about, type, reason, message }: Notice): void {
+  publish ({ about, type, reason, message }: Notice): void {
     const line = `${labelOf(about)}: ${message}`
     if (type === 'Warning') printWarning(line)
     else stderr.write(`changewell: ${escapeLine(line)}\n`)

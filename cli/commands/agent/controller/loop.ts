@@ -10,9 +10,10 @@ import {
   isOpening, spareIdOf, type Consumer, type Feed, type Objects, type Plan,
 } from './rules/types.ts'
 import { blocked } from './rules/workload.ts'
+import { Scraper } from './scraper.ts'
 import { Subscription, type SubscriptionContext } from './subscription.ts'
 
-export interface LoopOptions extends Omit<SubscriptionContext, 'onChange'> {
+export interface LoopOptions extends Omit<SubscriptionContext, 'onChange' | 'requestsOf'> {
   api: Api
   /** It must be held. */
   lease: Lease
@@ -31,6 +32,7 @@ const noteLengthMax = 80_000
 export class Loop {
   readonly #options: LoopOptions
   readonly #executor: Executor
+  readonly #scraper: Scraper
   readonly #readObjects: () => Objects | string
   readonly #subscriptions = new Map<string, Subscription>()
   /** Their goodbye must arrive before a new consumer with the same id reports. */
@@ -40,8 +42,12 @@ export class Loop {
 
   constructor (options: LoopOptions) {
     this.#options = options
-    this.#subscribe(parseNote(options.lease.note))
     this.#executor = new Executor(options.api, this.#onChange)
+    this.#scraper = new Scraper({
+      publish: (notice) => this.#executor.publish(notice),
+      onChange: this.#onChange,
+    })
+    this.#subscribe(parseNote(options.lease.note))
     this.#readObjects = watchObjects(options.api, options.hasSecrets, this.#onChange)
   }
 
@@ -67,13 +73,16 @@ export class Loop {
     if (!lease.isHeld) return true
     const objects = this.#readObjects()
     if (typeof objects === 'string') {
+      // The address of a pod can belong to another one by now.
+      this.#scraper.pause()
       for (const subscription of this.#subscriptions.values()) subscription.report(blocked(objects))
       return true
     }
 
     const { failures } = this.#executor
     const plan = decide({ namespace, now: Date.now(), objects, feeds, failures })
-    this.#executor.execute(plan)
+    this.#scraper.update(plan.consumers)
+    this.#executor.execute({ ...plan, warnings: [...plan.warnings, ...this.#scraper.warnings] })
     this.#updateSubscriptions(plan.consumers, feeds)
     lease.note = formatNote([...this.#subscriptions.values()])
     if (plan.consumers.every(({ id }) => isAnswered(feeds.get(id)))) this.#options.onReady()
@@ -93,6 +102,7 @@ export class Loop {
       } else if (isDeepStrictEqual(consumer.collections, subscription.consumer.collections)) {
         subscription.reportKeepsSealed(consumer.keepsSealed)
         if (consumer.report !== undefined) subscription.report(consumer.report)
+        if (consumer.isCompared === true) subscription.reportOften()
       } else {
         void this.#unsubscribe(subscription)
       }
@@ -101,10 +111,14 @@ export class Loop {
   }
 
   #subscribe (consumers: Array<Consumer & { confirmed?: number }>): void {
-    const context = { ...this.#options, onChange: this.#onChange }
+    const context: SubscriptionContext = {
+      ...this.#options,
+      onChange: this.#onChange,
+      requestsOf: (id) => this.#scraper.countsFor(id),
+    }
     const rankOf = ({ role }: Consumer): number => role === 'spare' ? 0 : 1
     const sparesFirst = consumers.toSorted((a, b) => rankOf(a) - rankOf(b))
-    for (const { report, confirmed = 0, ...consumer } of sparesFirst) {
+    for (const { report, metrics, confirmed = 0, ...consumer } of sparesFirst) {
       const spare = this.#subscriptions.get(spareIdOf(consumer))
       // The end of the goodbye starts another pass.
       if (spare !== undefined && this.#leaving.has(spare)) continue

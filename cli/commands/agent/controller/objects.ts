@@ -2,6 +2,7 @@
 import type { CoreV1Event, V1PersistentVolumeClaim } from '@kubernetes/client-node'
 import type { Api } from './kubernetes/api.ts'
 import { Mirror, type MirrorOptions } from './kubernetes/mirror.ts'
+import { networkOf } from './rules/metrics.ts'
 import { referencesIn } from './rules/references.ts'
 import {
   marks, type DataObject, type Objects, type Pod, type WorkloadObject,
@@ -53,7 +54,7 @@ function trimWorkload (object: WorkloadObject): WorkloadObject {
 function trimPod ({ kind, metadata, spec, status }: Pod): Pod {
   delete metadata.managedFields
   const reads = [...new Set(referencesIn(spec!).map(({ label }) => label))]
-  return { kind, metadata, status: status!, reads }
+  return { kind, metadata, status: status!, reads, network: networkOf(spec!) }
 }
 
 function trimClaim ({ metadata, spec }: V1PersistentVolumeClaim): V1PersistentVolumeClaim {

@@ -5,6 +5,7 @@ import type { ConnectionOptions } from '../../../../clients/node/src/http.ts'
 import { openReplica, type Replica } from '../../../../clients/node/src/replica.ts'
 import type { View } from '../../../../clients/node/src/view.ts'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
+import type { RequestCounts } from '../../../../model/requests.ts'
 import { isSealed } from '../../../../model/sealed/format.ts'
 import type { PrivateKey } from '../../../../model/sealed/recipient.ts'
 import { Opener } from '../../../sealing/opener.ts'
@@ -17,6 +18,8 @@ export interface SubscriptionContext {
   connection: ConnectionOptions
   keys: PrivateKey[]
   onChange: () => void
+  /** Returns the counters for a report of the consumer with this id. */
+  requestsOf?: (id: string) => RequestCounts | undefined
 }
 
 /** The values after the last step that has changed one of the collections. */
@@ -92,6 +95,11 @@ export class Subscription {
     this.#replica?.reportKeepsSealed(collections)
   }
 
+  /** See `Consumer.isCompared`. It lasts longer than the time between two passes. */
+  reportOften (): void {
+    this.#replica?.reportOften()
+  }
+
   /** The report is about the values of the last `read`. */
   report (report: Report): void {
     const replica = this.#replica
@@ -149,6 +157,7 @@ export class Subscription {
             collections,
             manual: true,
             trials: role === 'spare' ? undefined : false,
+            requests: () => this.#context.requestsOf?.(id),
             controlled: { id, role },
           },
         }))

@@ -37,9 +37,12 @@ export function decide (facts: Facts): Plan {
 
   const needed = new Set<string>()
   for (const binding of bindings) {
-    for (const name of planSpare(binding, facts, plan)) needed.add(name)
+    const trialObjects = planSpare(binding, facts, plan)
+    for (const name of trialObjects) needed.add(name)
     const report = awaitsSpare(binding, facts) ? undefined : reportOf(binding, facts)
-    plan.consumers.push({ ...binding.consumer, report })
+    const metrics = binding.workload?.metricsTarget
+    const isCompared = metrics !== undefined && trialObjects.length > 0
+    plan.consumers.push({ ...binding.consumer, report, metrics, isCompared })
     if (report?.readiness.state !== 'unready') continue
     plan.warnings.push(warning(binding.workload!.object, 'Unready', report.readiness.reason!))
   }
@@ -149,6 +152,8 @@ function planSpare ({ workload, sources, consumer }: Binding, facts: Facts, plan
   const podName = `${prefix}-trial-${consumer.id.slice(0, 5)}`
   const id = spareIdOf(consumer)
   const spare: Consumer = { ...consumer, id, role: 'spare', instance: podName }
+  // The counters of a spare must also rise from one trial to the next.
+  spare.metrics = workload.metrics.targetOf(id, [])
   const feed = facts.feeds.get(id)
   const { committed, tried, isRefused = false, problem } = feed ?? {}
   const isTrying = sources.some((source) => (
@@ -172,8 +177,9 @@ function planSpare ({ workload, sources, consumer }: Binding, facts: Facts, plan
 
   const values = new Map(sources.map((source) => (
     [source, { committed: collectionOf(source, committed), tried: collectionOf(source, tried) }])))
-  const { report, action, needs } = stepOf({ workload, podName, values }, facts)
+  const { report, action, needs, pod } = stepOf({ workload, podName, values }, facts)
   spare.report = report
+  if (pod !== undefined) spare.metrics = workload.metrics.targetOf(id, [pod])
   if (action !== undefined) plan.actions.push(action)
   const { rejection, readiness } = report
   if (rejection !== undefined) plan.warnings.push(warning(object, 'TrialFailed', rejection))

@@ -22,6 +22,8 @@ export interface TrialStep {
   action?: Action | undefined
   /** The names of the pod and the copies that the trial needs. */
   needs: string[]
+  /** The extra pod, if it has the values of this trial. */
+  pod?: Pod
 }
 
 /** The kubelet can refuse each new pod at once. */
@@ -70,7 +72,7 @@ function stepOfPod (
     return { report: creating, action: deletionOf(pod) }
   }
   const isDue = isGone(pod, facts.now) && ageOf(pod.metadata.creationTimestamp, facts) > replaceMs
-  return { report: reportOf(trial, pod), action: isDue ? deletionOf(pod) : undefined }
+  return { report: reportOf(trial, pod), action: isDue ? deletionOf(pod) : undefined, pod }
 }
 
 function reportOf (trial: Trial, pod: Pod): Report {

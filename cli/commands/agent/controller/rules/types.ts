@@ -1,8 +1,8 @@
 /* The input and the result of `decide`. */
 import { hash } from 'node:crypto'
 import type {
-  CoreV1Event, V1ConfigMap, V1DaemonSet, V1Deployment, V1PersistentVolumeClaim, V1Pod, V1Secret,
-  V1StatefulSet,
+  CoreV1Event, V1ConfigMap, V1ContainerPort, V1DaemonSet, V1Deployment, V1PersistentVolumeClaim,
+  V1Pod, V1Secret, V1StatefulSet,
 } from '@kubernetes/client-node'
 import type { Readiness } from '../../../../../clients/node/src/readiness.ts'
 import type { Kind } from '../kubernetes/api.ts'
@@ -13,6 +13,7 @@ export const marks = {
   allow: 'changewell.io/allow',
   canary: 'changewell.io/canary',
   readyTimeout: 'changewell.io/ready-timeout',
+  metrics: 'changewell.io/metrics',
   hash: 'changewell.io/hash',
   change: 'changewell.io/change',
   readers: 'changewell.io/readers',
@@ -31,8 +32,16 @@ export interface Stored {
 
 export type DataObject = V1ConfigMap & V1Secret & Stored
 export type WorkloadObject = V1Deployment & V1StatefulSet & V1DaemonSet & Stored
-/** `reads` replaces the spec. It has the labels of the ConfigMaps and Secrets in it. */
-export type Pod = V1Pod & Stored & { reads?: string[] }
+/** Two fields replace the spec. `reads` has the labels of the ConfigMaps and Secrets in it. */
+export type Pod = V1Pod & Stored & { reads?: string[], network?: PodNetwork }
+
+export interface PodNetwork {
+  /** The TCP ports that the containers declare. */
+  ports: V1ContainerPort[]
+  probePaths: string[]
+  /** The pod has the IP address of its node. */
+  isOfHost: boolean
+}
 
 export interface Objects {
   /** The ConfigMaps and Secrets with one of our annotations, and the copies for extra pods. */
@@ -114,6 +123,24 @@ export interface Consumer {
   keepsSealed?: string[]
   /** Absent if the last report still holds. */
   report?: Report | undefined
+  /** Absent if the consumer reports no requests. */
+  metrics?: MetricsTarget | undefined
+  /** The spare of this workload has a trial, so a rollout compares the requests of the two. */
+  isCompared?: boolean
+}
+
+/** The pods whose requests a consumer reports as one sum. */
+export interface MetricsTarget {
+  /** The UID of the workload for its own pods, or the id of a spare. */
+  id: string
+  workload: Stored
+  pages: MetricsPage[]
+}
+
+export interface MetricsPage {
+  podUid: string
+  url: string
+  ignoredPaths: string[]
 }
 
 /** Becomes an event of Kubernetes, and a line in the log. */

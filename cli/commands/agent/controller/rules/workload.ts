@@ -3,11 +3,12 @@ import type { V1Container, V1PodTemplateSpec } from '@kubernetes/client-node'
 import { groupBy } from '../../../../../lib/group-by.ts'
 import { secondsOf } from '../../../../options/duration.ts'
 import { healthOf, isGone, isTerminating, type Health, type HealthRules } from './health.ts'
+import { Metrics } from './metrics.ts'
 import { referencesIn } from './references.ts'
 import type { Source } from './source.ts'
 import {
-  deletionOf, idOf, marks, warning, type Action, type Facts, type Notice, type Pod, type Report,
-  type WorkloadObject,
+  deletionOf, idOf, marks, warning, type Action, type Facts, type MetricsTarget, type Notice,
+  type Pod, type Report, type WorkloadObject,
 } from './types.ts'
 
 const readyTimeoutDefault = '2m'
@@ -17,6 +18,7 @@ export class Workload {
   readonly template: V1PodTemplateSpec
   readonly sourcesByTenant: Source[][]
   readonly rules: HealthRules
+  readonly metrics: Metrics
   readonly warnings: Notice[] = []
   readonly #facts: Facts
   readonly #pods: Pod[]
@@ -42,6 +44,8 @@ export class Workload {
       const message = `${marks.canary} must be "true" or "false", so there is no canary`
       this.warnings.push(warning(object, 'InvalidAnnotation', message))
     }
+    this.metrics = new Metrics(object)
+    this.warnings.push(...this.metrics.warnings)
   }
 
   /** False if Kubernetes would not bring a change to all pods. No write waits for them then. */
@@ -55,6 +59,11 @@ export class Workload {
 
   get hasProbe (): boolean {
     return this.template.spec!.containers.some(({ readinessProbe }) => readinessProbe !== undefined)
+  }
+
+  /** The consumers of all its tenants share this target. It has no extra pod. */
+  get metricsTarget (): MetricsTarget | undefined {
+    return this.metrics.targetOf(this.object.metadata.uid, this.#pods)
   }
 
   /** Says why the workload must not have one more pod. */
