@@ -1,7 +1,7 @@
 import { json } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import t, { type Test } from 'tap'
-import type { Consumer, ConsumerReport } from '../../model/consumer.ts'
+import type { ConsumerReport } from '../../model/consumer.ts'
 import { previousBuild } from '../../test/prepare/releases.ts'
 import { matches } from '../../test/support/matches.ts'
 import { spawnNode } from '../../test/support/node-process.ts'
@@ -13,7 +13,7 @@ import { adapterOf, startSharedNode, testClients } from './case.ts'
 import { FaultProxy, problem, respond } from './fault-proxy.ts'
 import { languages } from './languages.ts'
 import type { Answer, OpenOptions } from './replica.ts'
-import { interceptReports } from './reports.ts'
+import { interceptReports, listed } from './reports.ts'
 import { Instance, Rollout } from './service.ts'
 import { Tenant } from './tenant.ts'
 
@@ -21,14 +21,6 @@ import { Tenant } from './tenant.ts'
 t.jobs = 32
 
 const node = await startSharedNode()
-
-/** Waits until a node lists a consumer that meets the condition. */
-function listed (url: string, tenant: string, condition: (consumer: Consumer) => boolean): Promise<void> {
-  return waitFor(async () => {
-    const response = await fetch(`${url}/tenants/${tenant}/consumers`)
-    return (await response.json() as { consumers: Consumer[] }).consumers.some(condition)
-  }, String(condition))
-}
 
 /** A replica with a probe whose answers the case sets. */
 class Probed extends Instance {

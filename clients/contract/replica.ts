@@ -13,6 +13,8 @@ export interface OpenOptions {
   /** Gives the consumer a probe. */
   answers?: Answer[]
   readyTimeoutMs?: number
+  /** Gives the consumer a function for its request counters: see README.md. */
+  requests?: string
   /** File with the bearer token. The client reads it before each request. */
   tokenFile?: string
   /** Paths of PEM files. */

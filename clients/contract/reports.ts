@@ -1,7 +1,17 @@
 import { text } from 'node:stream/consumers'
 import type { Test } from 'tap'
+import type { Consumer } from '../../model/consumer.ts'
+import { waitFor } from '../../test/support/wait-for.ts'
 import { FaultProxy, respond, type Fault } from './fault-proxy.ts'
 import { defaultUpgrades } from './upgrades.ts'
+
+/** Waits until a node lists a consumer that meets the condition. */
+export function listed (url: string, tenant: string, condition: (consumer: Consumer) => boolean): Promise<void> {
+  return waitFor(async () => {
+    const response = await fetch(`${url}/tenants/${tenant}/consumers`)
+    return (await response.json() as { consumers: Consumer[] }).consumers.some(condition)
+  }, String(condition))
+}
 
 /** Opens a proxy that handles reports itself. It drops upgrades, so that all reports are requests. */
 export async function interceptReports (t: Test, url: string, fault: Fault): Promise<FaultProxy> {

@@ -15,17 +15,18 @@ var labelPattern = regexp.MustCompile(`^\P{Cc}{1,128}$`)
 
 // report is the body of POST /tenants/{tenant}/consumers.
 type report struct {
-	Name        string     `json:"name"`
-	Instance    string     `json:"instance"`
-	Revision    int64      `json:"revision"`
-	Trial       string     `json:"trial,omitempty"`
-	Collections []string   `json:"collections,omitempty"`
-	Inherit     bool       `json:"inherit,omitempty"`
-	Rejected    *rejection `json:"rejected,omitempty"`
-	Readiness   *readiness `json:"readiness,omitempty"`
-	Job         bool       `json:"job,omitempty"`
-	Stopped     bool       `json:"stopped,omitempty"`
-	Failed      bool       `json:"failed,omitempty"`
+	Name        string         `json:"name"`
+	Instance    string         `json:"instance"`
+	Revision    int64          `json:"revision"`
+	Trial       string         `json:"trial,omitempty"`
+	Collections []string       `json:"collections,omitempty"`
+	Inherit     bool           `json:"inherit,omitempty"`
+	Rejected    *rejection     `json:"rejected,omitempty"`
+	Readiness   *readiness     `json:"readiness,omitempty"`
+	Requests    *RequestCounts `json:"requests,omitempty"`
+	Job         bool           `json:"job,omitempty"`
+	Stopped     bool           `json:"stopped,omitempty"`
+	Failed      bool           `json:"failed,omitempty"`
 	tenantID    string
 }
 

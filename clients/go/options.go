@@ -56,6 +56,11 @@ type Options struct {
 	// ReadyTimeout is the time that Ready may fail after the start or after a change, before
 	// the program counts as unready. Zero selects two minutes.
 	ReadyTimeout time.Duration
+	// Requests returns the requests that the program has served, or false if they are unknown at
+	// the moment. A rollout then compares the instances with a change with the others. Each report
+	// calls it, about every five seconds. Calls do not overlap, and the first one can start before
+	// [Open] returns. After a panic or one second, the report has no counters.
+	Requests func() (RequestCounts, bool)
 	// Job declares a program that does its work and ends. It gets no trials, and no write waits
 	// for it. Call [Replica.Close] after a success, and [Replica.Fail] after a failure.
 	Job bool

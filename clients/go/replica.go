@@ -104,6 +104,7 @@ func Open(ctx context.Context, options Options) (*Replica, error) {
 		options.Logger.Info("changewell: picked a ring", "host", host, "reads", cmp.Or(r.ring, options.Tenant))
 	}
 	r.reporter, r.log = newReporter(client), newProblemLog(options.Logger)
+	r.reporter.counters = requestReader{count: options.Requests, logger: options.Logger}
 	if options.Ready != nil && !options.Consumer.Disabled {
 		r.probe = newProbeState(options.ReadyTimeout, r.reporter.due.raise)
 		r.consumer.probed, r.probeDue = &probedRevision{}, make(signal, 1)

@@ -11,6 +11,7 @@ const (
 	reportGap         = 250 * time.Millisecond
 	shortestInterval  = 5 * time.Second
 	unsupportedPause  = 10 * time.Minute // a node without the route may be upgraded later
+	olderNodePause    = time.Minute      // behind a load balancer, a node can be upgraded while the stream stays open
 	stopReportTimeout = 500 * time.Millisecond
 	failReportTimeout = 3 * time.Second // a writer may be waiting for this report
 )
@@ -50,12 +51,15 @@ type reporter struct {
 	abort         context.CancelFunc
 	intervalNanos atomic.Int64
 	isUnsupported bool
+	counters      requestReader
+	omitUntil     time.Time // until then, reports have no counters, because a node of 0.5.0 has refused a request
 }
 
 // outlet is a WebSocket that takes the reports for one tenant.
 type outlet struct {
 	*stream
-	ended signal // closed with the stream
+	ended   signal      // closed with the stream
+	isOlder atomic.Bool // the node refuses counters, and its upgrade ends the stream
 }
 
 // answer is the response to a report. On a WebSocket, most reports have none.
@@ -93,7 +97,7 @@ func (r *reporter) hold() (release func()) {
 func (r *reporter) useSocket(current *stream) {
 	var next *outlet
 	if current != nil && current.socket != nil {
-		next = &outlet{current, make(signal)}
+		next = &outlet{stream: current, ended: make(signal)}
 		// A slow validator can keep the follower from reading the first answer.
 		r.intervalNanos.Store(int64(shortestInterval))
 	}
@@ -106,6 +110,11 @@ func (r *reporter) useSocket(current *stream) {
 func (r *reporter) onAnswer(received answer) {
 	r.setInterval(received)
 	r.rescheduled.raise()
+	isUnknownField := received.Problem != nil && received.Problem.Code == "INVALID_FIELD"
+	// The answer does not name its report, so a new one replaces all refused ones.
+	if to := r.outlet.Load(); isUnknownField && to != nil && !to.isOlder.Swap(true) {
+		r.due.raise()
+	}
 	if received.Stopped {
 		select {
 		case r.goodbye <- received:
@@ -144,13 +153,16 @@ func (r *reporter) run(ctx context.Context, next func() *report) {
 	for failures := 0; r.waitUntilDue(ctx); {
 		select {
 		case <-r.restarted:
-			failures = 0
+			failures, r.omitUntil = 0, time.Time{}
 			r.client.reports.close()
 		default:
 		}
 		current := next()
 		if current == nil {
 			continue
+		}
+		if r.takesCounters() {
+			current.Requests = r.counters.read(ctx)
 		}
 		pause := reportGap
 		request, cancel := context.WithCancel(r.requests)
@@ -174,6 +186,11 @@ func (r *reporter) run(ctx context.Context, next func() *report) {
 		case <-time.After(pause):
 		}
 	}
+}
+
+func (r *reporter) takesCounters() bool {
+	to := r.outlet.Load()
+	return (to == nil || !to.isOlder.Load()) && time.Now().After(r.omitUntil)
 }
 
 // finish sends the last report after the context of run has ended. It gives up if the node is slow.
@@ -211,6 +228,11 @@ func (r *reporter) send(ctx context.Context, current *report) error {
 	}
 	var received answer
 	err = r.client.call(ctx, "/tenants/"+current.tenantID+"/consumers", body, &received)
+	if err != nil && problemOf(err).status == 400 && current.Requests != nil {
+		older := *current
+		older.Requests, r.omitUntil = nil, time.Now().Add(olderNodePause)
+		return r.send(ctx, &older)
+	}
 	if err != nil && problemOf(err).status == 400 && isCutOff {
 		older, rejected := *current, *current.Rejected
 		older.Rejected, rejected.CutOff = &rejected, false

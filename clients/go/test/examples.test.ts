@@ -12,10 +12,11 @@ import { tempDir } from '../../../test/support/temp-dir.ts'
 import { waitFor } from '../../../test/support/wait-for.ts'
 import { recordReports } from '../../java/test/record-reports.ts'
 
-const [probe, job] = await blocksOf('clients/go/README.md', 'go')
+const [probe, counters, job] = await blocksOf('clients/go/README.md', 'go')
 const program = `package main
-  import ("changewell"; "context"; "database/sql"; "database/sql/driver"; "errors"; "os"; "time")
+  import ("changewell"; "context"; "database/sql"; "database/sql/driver"; "errors"; "os"; "sync/atomic"; "time")
   ${probe}
+  ${counters}
   ${job}
   type offline struct{ driver.Connector }
   func (offline) Connect(context.Context) (driver.Conn, error) { return nil, errors.New("no database") }
@@ -24,10 +25,16 @@ const program = `package main
       connect(context.Background(), sql.OpenDB(offline{}))
       time.Sleep(time.Hour)
     }
+    if os.Args[1] == "counters" {
+      total.Add(3)
+      refused.Add(1)
+      connectWithCounters(context.Background())
+      time.Sleep(time.Hour)
+    }
     runJob(context.Background(), func(s *changewell.Snapshot) error { return s.Decode("settings", &struct{ Days int }{}) })
   }`
 
-test('runs the examples of its README for a probe and a job', { skip: without('go') }, async (t) => {
+test('runs the examples of its README for a probe, counters and a job', { skip: without('go') }, async (t) => {
   const cwd = tempDir(t)
   await writeFile(join(cwd, 'main.go'), program)
   await writeFile(join(cwd, 'go.mod'), `module program
@@ -51,4 +58,8 @@ test('runs the examples of its README for a probe and a job', { skip: without('g
   void launch('service')
   await waitFor(() => reports.at(-1)!.readiness?.reason !== undefined, 'the result of the probe', 60)
   matches(t, reports.at(-1), { revision: 0, readiness: { state: 'starting', reason: 'no database' } })
+
+  void launch('counters')
+  await waitFor(() => reports.some(({ requests }) => requests), 'counters', 60)
+  t.strictSame(reports.find(({ requests }) => requests)!.requests, { total: 3, failed: 0, refused: 1, slow: 0 })
 })

@@ -138,6 +138,7 @@ t.test('the Java client', { skip: without('mvn') || mavenRepository.missing }, a
       import java.time.Duration;
       import java.util.concurrent.Flow;
       import java.util.concurrent.TimeUnit;
+      import java.util.concurrent.atomic.LongAdder;
       class Examples {\n${methods.join('')}}`)
     await run('javac', ['-cp', jar, '-d', 'classes', 'Examples.java'], { cwd })
   })

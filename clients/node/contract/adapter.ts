@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import {
   ChangewellError, Client, connect, localReplica, openReplica, RawJson, type ConsumerOptions, type Index,
-  type LocalReplica, type Replica, type Step, type PutOptions, type Transaction, type View,
+  type LocalReplica, type Replica, type RequestCounts, type Step, type PutOptions, type Transaction, type View,
 } from '../src/index.ts'
 import { FakeProbe, type Answer } from './fake-probe.ts'
 import { leaseCalls, type LeaseCall } from './lease-calls.ts'
@@ -24,6 +24,7 @@ interface Call extends LeaseCall {
   rejectText?: string
   consumer?: false | ConsumerOptions
   answers?: Answer[]
+  requests?: string
   readyTimeoutMs?: number
   token?: string
   tokenFile?: string
@@ -71,6 +72,8 @@ if (settings.hosts !== undefined) {
 
 const opened = new Map<string, Opened>()
 const probes = new Map<string, FakeProbe>()
+/** The answers of the functions for requests. */
+const counters = new Map<string, string>()
 const locals = new Map<string, LocalReplica>()
 /** Ends `open` when the harness closes a replica that is not open yet. */
 const opening = new Map<string, AbortController>()
@@ -102,7 +105,19 @@ function validatorOf ({ rejectText }: Call, validated: number[]): ((view: View) 
   }
 }
 
-function consumerOf ({ replica, consumer, answers, readyTimeoutMs }: Call): Call['consumer'] {
+function countsOf (answer: string): RequestCounts | undefined {
+  if (answer === 'unknown') return undefined
+  if (answer === 'throw') throw new Error('cannot read the counters')
+  if (answer === 'hang') return new Promise(() => {}) as never
+  const n = Number(answer)
+  return { total: 10 * n, failed: n, refused: 2 * n, slow: 3 * n }
+}
+
+function consumerOf ({ replica, consumer, answers, readyTimeoutMs, requests }: Call): Call['consumer'] {
+  if (requests !== undefined) {
+    counters.set(replica, requests)
+    consumer = { ...consumer, requests: () => countsOf(counters.get(replica)!) }
+  }
   if (answers === undefined) return consumer
   const probe = new FakeProbe(answers)
   probes.set(replica, probe)
@@ -255,6 +270,8 @@ const calls: Record<string, (call: Call) => unknown> = {
   },
 
   answer: ({ replica, answers }) => probes.get(replica)!.answer(answers!),
+
+  count: ({ replica, requests }) => { counters.set(replica, requests!) },
 
   probes: ({ replica }) => probes.get(replica)!.calls,
 

@@ -6,6 +6,7 @@ from ._error import ChangewellError
 from ._json_text import JsonText
 from ._local import Local, local
 from ._replica import Replica
+from ._requests import RequestCounts
 from ._snapshot import Change, Snapshot, Value
 from ._state import Status
 
@@ -16,6 +17,7 @@ __all__ = [
     "JsonText",
     "Local",
     "Replica",
+    "RequestCounts",
     "Snapshot",
     "Status",
     "Value",

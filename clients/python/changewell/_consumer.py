@@ -1,3 +1,4 @@
+import inspect
 import os
 import re
 import secrets
@@ -13,6 +14,7 @@ from ._hidden import HiddenKeys, Write
 from ._loops import Loops
 from ._readiness import Readiness
 from ._reason import reportable
+from ._requests import RequestCounts
 from ._trial import TrialHistory
 
 _LABEL = re.compile(r"[^\x00-\x1f\x7f-\x9f]{1,128}")
@@ -41,6 +43,12 @@ class Consumer:
     """
     ready_timeout: float = 120
     """The seconds in which `ready` must pass after the start or a change."""
+    requests: Callable[[], RequestCounts | None] | None = None
+    """Returns the requests that this process has served, or None if they are unknown at the moment.
+
+    A rollout then compares the instances with a change with the others. Each report calls it in a thread
+    of the replica, about every five seconds. After an exception or one second, the report has no counters.
+    """
 
     def __post_init__(self) -> None:
         if any(text is not None and not _LABEL.fullmatch(text) for text in (self.name, self.instance)):
@@ -50,6 +58,9 @@ class Consumer:
             raise ValueError("The collections of a consumer must be a list of at most 32 names, or None.")
         if self.ready is not None and not callable(self.ready):
             raise ValueError(f"The option ready must be a function, but it is {self.ready!r}.")
+        count = self.requests
+        if count is not None and (not callable(count) or inspect.iscoroutinefunction(count)):
+            raise ValueError(f"The option requests must be a function without async, but it is {count!r}.")
         if not (isinstance(self.ready_timeout, int | float) and self.ready_timeout > 0):
             raise ValueError(f"The option ready_timeout must be over 0, but it is {self.ready_timeout!r}.")
 

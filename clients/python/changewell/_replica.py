@@ -24,6 +24,7 @@ from ._nodes import Nodes
 from ._probe import Probe
 from ._problem_log import OUTAGE_SECONDS
 from ._reporter import Reporter
+from ._requests import RequestReader
 from ._snapshot import Snapshot
 from ._state import State, Status
 from ._target import Target
@@ -61,7 +62,7 @@ class Replica:
             If it rejects the trial of a rollout, the replica stays current without that trial.
         decrypt: Returns the plain text of a JSON Web Encryption, and fails if that was changed.
         consumer: Describes the reports from which writers see that a change has arrived. None
-            turns them off. It also declares a job, or a function that checks the readiness.
+            turns them off. It also declares a job, and functions for the readiness and the requests.
         token: A bearer token.
         token_file: Replaces `token`, and is read before each request.
         user: Replaces `token` with "name:password".
@@ -118,6 +119,7 @@ class Replica:
         self._is_consumer = bool(consumer) and not (is_repeating_main() and is_pool_worker())
         self._is_job = identity.job
         self._probe = None if identity.ready is None else Probe(identity.ready, self._state)
+        self._requests = None if identity.requests is None else RequestReader(identity.requests)
         self._reporter_ended: Event | None = None
         self._is_used = Event()  # After a fork, the first use ends the quiet time.
         self._is_started = self._has_opened = False
@@ -210,7 +212,7 @@ class Replica:
     def _connect(self, *, has_trials: bool, is_reporting: bool) -> None:
         """A process must not report if its usual end looks like a crash, because that aborts rollouts."""
         announcement = self._state.consumer.announcement(self._client.first_consumer_id)
-        reporter = Reporter(self._client, self._state) if is_reporting else None
+        reporter = Reporter(self._client, self._state, self._requests) if is_reporting else None
         trials = announcement if has_trials and not self._is_job else None
         start_thread(Follower(self._client, self._target, self._state, reporter, trials).run)
         if reporter is not None:
@@ -392,7 +394,7 @@ class Replica:
     def _restart_after_fork(self) -> None:
         """Start the threads again, because a child has only the thread that has forked."""
         self._reporter_ended, self._is_used = None, Event()
-        for part in (self._state, self._client, self._file, self._probe):
+        for part in (self._state, self._client, self._file, self._probe, self._requests):
             if part is not None:
                 part.reset_after_fork()
         self._pid = os.getpid()
@@ -431,7 +433,8 @@ def _before_fork() -> None:
     _forking.locks = ExitStack()
     for replica in [] if is_starting_subprocess() else list(_replicas):
         checks = [] if replica._probe is None else [replica._probe.checking]
-        for lock in [*checks, replica._client.connecting]:
+        counts = [] if replica._requests is None else [replica._requests.counting]
+        for lock in [*checks, *counts, replica._client.connecting]:
             if lock.acquire(timeout=1):
                 _forking.locks.callback(lock.release)
 

@@ -13,7 +13,17 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
-from changewell import ChangewellError, Consumer, JsonText, Replica, Snapshot, Value, connect, local
+from changewell import (
+    ChangewellError,
+    Consumer,
+    JsonText,
+    Replica,
+    RequestCounts,
+    Snapshot,
+    Value,
+    connect,
+    local,
+)
 
 Call = dict[str, Any]
 
@@ -49,6 +59,23 @@ class FakeProbe:
         return answer != "false"
 
 
+class FakeRequests:
+    """Counters that the suite sets."""
+
+    answer = "unknown"
+
+    def count(self) -> RequestCounts | None:
+        answer = self.answer
+        if answer == "unknown":
+            return None
+        if answer == "throw":
+            raise RuntimeError("cannot read the counters")
+        if answer == "hang":
+            threading.Event().wait()
+        n = float(answer)
+        return RequestCounts(10 * n, n, 2 * n, 3 * n)
+
+
 class Handle:
     """A replica with its recorded steps. Each public method is a call of the protocol."""
 
@@ -57,12 +84,16 @@ class Handle:
         self._steps: list[object] = []
         self._resumed = threading.Event()
         self._probe = FakeProbe()
+        self._requests = FakeRequests()
 
     def open(self, call: Call) -> object:
         consumer = call.get("consumer", {})
         if "answers" in call:
             self._probe.answer(call["answers"])
             consumer["ready"] = self._probe.check
+        if "requests" in call:
+            self.count(call)
+            consumer["requests"] = self._requests.count
         if "readyTimeoutMs" in call:
             consumer["ready_timeout"] = call["readyTimeoutMs"] / 1000
         self._reject_text = call.get("rejectText")
@@ -198,6 +229,9 @@ class Handle:
 
     def answer(self, call: Call) -> object:
         return self._probe.answer(call["answers"])
+
+    def count(self, call: Call) -> None:
+        self._requests.answer = call["requests"]
 
     def probes(self, call: Call) -> object:
         return self._probe.calls

@@ -17,8 +17,8 @@ import { waitFor } from '../../../test/support/wait-for.ts'
 import { python, pythonEnv, withoutPythonTools as skip } from './tools.ts'
 
 const folder = join(project, 'clients/python')
-const [readiness, job, pydantic, asyncio, gunicorn] =
-  await blocksOf('clients/python/README.md', 'python') as [string, string, string, string, string]
+const [readiness, counters, job, pydantic, asyncio, gunicorn] =
+  await blocksOf('clients/python/README.md', 'python') as [string, string, string, string, string, string]
 
 /** Runs a module, and returns its output if it fails. */
 function failureOf (command: string): Promise<string | null> {
@@ -138,6 +138,20 @@ test('each worker of gunicorn --preload follows changes, and is a consumer until
   await check(3)
   child.kill()
   await waitForConsumers(node, 0, () => true)
+})
+
+test('each forked worker reports its own counters, with the example of the README', { skip }, async (t) => {
+  const program = `${counters}
+import os, sys
+counts.update(total=2)
+if os.fork() == 0:
+    counts.update(total=5.9, failed=1, slow=100)
+sys.stdin.read()`
+  const { node, child } = await start(t, program, ['-Wignore', 'app.py'])
+  const consumers = await waitForConsumers(node, 2, ({ requests }) => (requests?.total ?? 0) > 0)
+  child.stdin.end()
+  t.strictSame(consumers.map(({ requests }) => requests!).sort((a, b) => a.total - b.total),
+    [{ total: 2, failed: 0, refused: 0, slow: 0 }, { total: 7, failed: 1, refused: 0, slow: 7 }])
 })
 
 /** Forks a worker for each line of its input. Each process prints its role and each value, and ends with the parent. */

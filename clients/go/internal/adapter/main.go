@@ -36,20 +36,21 @@ type call struct {
 	Value                                        any
 	Environment                                  map[string]string
 	Values                                       map[string]map[string]string
-	File, Text                                   string
+	File, Text, Requests                         string
 	Answers                                      []string
 	ReadyTimeoutMs                               int64
 }
 
 // handle is a replica with its recorded steps.
 type handle struct {
-	ctx     context.Context
-	cancel  context.CancelFunc
-	opened  chan struct{}
-	resumed chan struct{}
-	replica *changewell.Replica
-	local   *changewell.Local
-	probe   fakeProbe
+	ctx      context.Context
+	cancel   context.CancelFunc
+	opened   chan struct{}
+	resumed  chan struct{}
+	replica  *changewell.Replica
+	local    *changewell.Local
+	probe    fakeProbe
+	requests fakeRequests
 
 	mu        sync.Mutex
 	seen      *changewell.Snapshot
@@ -154,6 +155,8 @@ func (h *handle) run(c call) (any, error) {
 		return nil, h.local.Delete(c.Collection, c.Key)
 	case "answer":
 		return h.probe.answer(c.Answers), nil
+	case "count":
+		h.requests.answer.Store(c.Requests)
 	case "probes":
 		return h.probe.count(), nil
 	case "resume":
@@ -191,6 +194,10 @@ func (h *handle) open(ctx context.Context, c call) (result any, err error) {
 	if c.Answers != nil {
 		h.probe.answer(c.Answers)
 		options.Ready, options.ReadyTimeout = h.probe.check, time.Duration(c.ReadyTimeoutMs)*time.Millisecond
+	}
+	if c.Requests != "" {
+		h.requests.answer.Store(c.Requests)
+		options.Requests = h.requests.count
 	}
 	if *hosts != "" {
 		options.Transport = &http.Transport{DialContext: dial}

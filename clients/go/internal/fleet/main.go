@@ -1,4 +1,4 @@
-// Fleet opens many replicas for the benchmark suites "consumers" and "rush", and runs until it is killed.
+// Fleet opens many replicas for the benchmark suites "consumers", "idle-requests" and "rush", and runs until it is killed.
 package main
 
 import (
@@ -20,6 +20,7 @@ func main() {
 	gap := flag.Duration("gap", time.Millisecond, "time between the starts of two replicas")
 	atOnce := flag.Int("at-once", 32, "number of replicas that open at the same time")
 	certs := flag.String("certs", "", "folder with ca.pem, client.pem and client.key")
+	requests := flag.Bool("requests", false, "report request counters")
 	flag.Parse()
 
 	var seen delays
@@ -33,6 +34,12 @@ func main() {
 		// Among thousands of replicas in one process, two can draw the same random name.
 		options.Consumer.Instance = fmt.Sprintf("replica-%08d", at)
 		options.Logger = slog.New(slog.DiscardHandler)
+		if *requests {
+			options.Consumer.Requests = func() (changewell.RequestCounts, bool) {
+				total := 100_000 + time.Since(start).Milliseconds()
+				return changewell.RequestCounts{Total: total, Failed: total / 500, Refused: total / 50, Slow: total / 200}, true
+			}
+		}
 		if *certs != "" {
 			options.CAFile, options.CertFile, options.KeyFile = *certs+"/ca.pem", *certs+"/client.pem", *certs+"/client.key"
 		}

@@ -42,6 +42,11 @@ final class ConsumerState {
             return json.contains(CUT_OFF_MEMBER);
         }
 
+        /** @param members has a leading comma, or is empty */
+        String jsonWith(String members) {
+            return json.substring(0, json.length() - 1) + members + "}";
+        }
+
         Report withoutCutOff() {
             return new Report(json.replace(CUT_OFF_MEMBER, ""), forOlderNodes.replace(CUT_OFF_MEMBER, ""));
         }

@@ -20,7 +20,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.function.DoubleConsumer;
+import java.util.function.Consumer;
 
 /**
  * A stream that also carries reports: docs/internals/websocket.md. The threads of HttpClient handle the answers to
@@ -37,11 +37,19 @@ final class FeedSocket implements Lines, WebSocket.Listener {
     private static final int POLICY_VIOLATION = 1008;
     private static final int CLOSE_SECONDS_MAX = 1;
 
+    /**
+     * @param reportSeconds the time until the next report, or 0
+     * @param needsReport true if a new report must replace refused ones, because an answer does not name its report
+     */
+    record Answer(double reportSeconds, boolean needsReport) {}
+
     private record Opened(String clusterId, long heartbeatSeconds) {}
 
     /** Has the URL and the credentials. */
     final HttpRequest request;
-    private final DoubleConsumer onInterval;
+    /** True after the node has refused a member, as 0.5.0 does with counters. Its upgrade ends the stream. */
+    volatile boolean isOlder;
+    private final Consumer<Answer> onAnswer;
     private final CompletableFuture<WebSocket> socket = new CompletableFuture<>();
     private final CompletableFuture<Opened> opened = new CompletableFuture<>();
     private final CompletableFuture<Void> ended = new CompletableFuture<>();
@@ -53,10 +61,10 @@ final class FeedSocket implements Lines, WebSocket.Listener {
     private StringBuilder rest = new StringBuilder();
     private Iterator<?> unread = Collections.emptyIterator();
 
-    /** @param onInterval gets the seconds until the next report from each answer; must not block */
-    FeedSocket(HttpRequest request, DoubleConsumer onInterval) {
+    /** @param onAnswer must not block */
+    FeedSocket(HttpRequest request, Consumer<Answer> onAnswer) {
         this.request = request;
-        this.onInterval = onInterval;
+        this.onAnswer = onAnswer;
     }
 
     /** Waits for the first line. HttpClient uses an idle connection if it has one. */
@@ -166,7 +174,11 @@ final class FeedSocket implements Lines, WebSocket.Listener {
 
     private void readAnswer(String line) {
         Map<String, Object> answer = Json.members(Json.readObject(line).get("report"));
-        if (answer.get("reportSeconds") instanceof Number seconds) onInterval.accept(seconds.doubleValue());
+        double reportSeconds = answer.get("reportSeconds") instanceof Number seconds ? seconds.doubleValue() : 0;
+        Object code = answer.get("problem") instanceof Map<?, ?> problem ? problem.get("code") : null;
+        boolean isFirstRefusal = "INVALID_FIELD".equals(code) && !isOlder;
+        if (isFirstRefusal) isOlder = true;
+        onAnswer.accept(new Answer(reportSeconds, isFirstRefusal));
         if (Boolean.TRUE.equals(answer.get("stopped"))) goodbye.complete(!answer.containsKey("problem"));
     }
 

@@ -396,7 +396,7 @@ final class Follower implements Runnable {
      */
     private FeedSocket socket(Node node, String path, Copy since, String move) {
         HttpRequest.Builder request = feedRequest(node, path + since.revision + "&limit=1").header(MOVE_HEADER, move);
-        return new FeedSocket(request.build(), reporter::reschedule);
+        return new FeedSocket(request.build(), reporter::onAnswer);
     }
 
     private HttpRequest.Builder feedRequest(Node node, String path) {

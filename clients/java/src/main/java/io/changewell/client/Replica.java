@@ -57,7 +57,7 @@ public final class Replica implements AutoCloseable {
         ConsumerState consumer = options.reports ? new ConsumerState(options) : null;
         live = new LiveCopy(tenant, consumer, options.validator, options.decrypter);
         Http http = client.http.forReplica();
-        reporter = new Reporter(http, live);
+        reporter = new Reporter(http, live, new RequestReader(options.requests));
         live.onListenerProgress = reporter::request;
         prober = consumer == null || options.probe == null ? null : new Prober(options, live, reporter);
         if (prober != null) live.onApplied = prober::wake;

@@ -30,6 +30,7 @@ public final class ReplicaBuilder {
     boolean confirmsManually;
     Callable<Boolean> probe;
     Duration readyTimeout = Duration.ofMinutes(2);
+    Callable<RequestCounts> requests;
     boolean isJob;
     /** Null for the default. */
     private Duration waitForCurrent;
@@ -281,6 +282,19 @@ public final class ReplicaBuilder {
             throw new IllegalArgumentException("The ready timeout must be positive, but it is " + time);
         }
         readyTimeout = time;
+        return this;
+    }
+
+    /**
+     * Reports the requests that the program has served. A rollout then compares the instances with a change with the
+     * others. Each report calls the function, about every five seconds. Calls do not overlap, and the first one can
+     * start before {@link #open()} returns. After an exception or one second, the report has no counters.
+     *
+     * @param function returns the counters, or null if they are unknown at the moment
+     * @return this builder
+     */
+    public ReplicaBuilder requests(Callable<RequestCounts> function) {
+        requests = Objects.requireNonNull(function, "The function must not be null.");
         return this;
     }
 

@@ -17,6 +17,8 @@ final class Reporter {
     private static final long RETRY_MS_MAX = 30_000;
     /** A node without the route may be upgraded later. */
     private static final long UNSUPPORTED_MS = 600_000;
+    /** Behind a load balancer, a node of 0.5.0 can be upgraded while the stream stays open. */
+    private static final long OLDER_NODE_MS = 60_000;
     private static final long CLOSE_MS_MAX = 500;
     /** A writer may be waiting for the report of a failure. */
     private static final long FAIL_MS_MAX = 3000;
@@ -37,6 +39,7 @@ final class Reporter {
 
     private final Http http;
     private final LiveCopy live;
+    private final RequestReader counters;
     private Future<?> timer = CompletableFuture.completedFuture(null);
     /** The last request. */
     private CompletableFuture<Void> request = CompletableFuture.completedFuture(null);
@@ -59,10 +62,13 @@ final class Reporter {
     private long intervalMs = 30_000;
     /** The earliest time of the next request. */
     private long notBeforeMs = nowMs();
+    /** Until this time, reports have no counters, because a node has refused a request with them. */
+    private volatile long omitUntilMs = nowMs();
 
-    Reporter(Http http, LiveCopy live) {
+    Reporter(Http http, LiveCopy live, RequestReader counters) {
         this.http = http;
         this.live = live;
+        this.counters = counters;
     }
 
     /** Sends a report as soon as the rate allows. */
@@ -91,6 +97,7 @@ final class Reporter {
         outlet = socket == null ? null : new Outlet(socket, tenantId);
         failures = 0;
         notBeforeMs = nowMs();
+        omitUntilMs = nowMs();
         isDue = true;
         isOutdated = isSending;
         if (sender != null) sender.interrupt();
@@ -98,8 +105,9 @@ final class Reporter {
     }
 
     /** Handles an answer on a WebSocket. */
-    synchronized void reschedule(double reportSeconds) {
-        setInterval(reportSeconds);
+    synchronized void onAnswer(FeedSocket.Answer answer) {
+        setInterval(answer.reportSeconds());
+        if (answer.needsReport()) isDue = true;
         if (!isSending) schedule();
     }
 
@@ -130,6 +138,7 @@ final class Reporter {
         isClosing = true;
         hasLeft = false;
         timer.cancel(false);
+        counters.stop();
         ExitHook.remove(this);
         last = CompletableFuture.completedFuture(null);
         if (subject == null) return last;
@@ -195,7 +204,8 @@ final class Reporter {
         String path = "/tenants/" + Http.escape(tenantId) + "/consumers";
         Report report = live.consumer.report(subject.copy.revision, subject.rejection, subject.trialRejection, ending);
         try {
-            succeeded(sendOnSocket(tenantId, report, ending) ? 0 : postWithFallback(path, report));
+            String counts = ending == Ending.NONE && takesCounters() ? counters.read() : "";
+            succeeded(sendOnSocket(tenantId, report, counts, ending) ? 0 : postWithCounts(path, report, counts));
             return true;
         } catch (RuntimeException | InterruptedException error) {
             failed(ChangewellException.of(error));
@@ -203,15 +213,31 @@ final class Reporter {
         }
     }
 
+    private boolean takesCounters() {
+        Outlet to = outlet;
+        return (to == null || !to.socket.isOlder) && nowMs() >= omitUntilMs;
+    }
+
     /** Returns false if the report needs a request. */
-    private boolean sendOnSocket(String tenantId, Report report, Ending ending) throws InterruptedException {
+    private boolean sendOnSocket(String tenantId, Report report, String counts, Ending ending)
+            throws InterruptedException {
         // Nodes of 0.5.0 refuse this member, and only a request shows which report they refuse.
         if (report.isCutOff()) return false;
         Outlet to = outlet;
         if (to == null || !to.tenantId.equals(tenantId)) return false;
         // With a new token, the consumer stays listed when the token of its stream is revoked.
         if (http.tokenNewerThan(to.socket.request) != null) return false;
-        return ending == Ending.NONE ? to.socket.send(report.json()) : to.socket.sendGoodbye(report.json());
+        return ending == Ending.NONE ? to.socket.send(report.jsonWith(counts)) : to.socket.sendGoodbye(report.json());
+    }
+
+    private double postWithCounts(String path, Report report, String counts) throws InterruptedException {
+        try {
+            if (!counts.isEmpty()) return post(path, report.jsonWith(counts));
+        } catch (ChangewellException problem) {
+            if (problem.status() != 400) throw problem;
+            omitUntilMs = nowMs() + OLDER_NODE_MS;
+        }
+        return postWithFallback(path, report);
     }
 
     /** The next report has all members again, because it can reach a newer node. */

@@ -52,6 +52,7 @@ public final class Adapter {
         final CompletableFuture<Void> resumed = new CompletableFuture<>();
         LocalReplica local;
         FakeProbe probe;
+        FakeRequests requests;
 
         Session(CompletableFuture<Replica> opened, List<Long> validated) {
             this.validated = validated;
@@ -206,9 +207,13 @@ public final class Adapter {
         if (call.has("rejectText")) builder.validator(view -> validate(view, call.text("rejectText"), validated));
         FakeProbe probe = call.has("answers") ? new FakeProbe(call.texts("answers")) : null;
         if (probe != null) builder.readiness(probe);
+        FakeRequests requests = new FakeRequests();
+        requests.answer = call.text("requests");
+        if (call.has("requests")) builder.requests(requests);
         if (call.has("readyTimeoutMs")) builder.readyTimeout(Duration.ofMillis(call.number("readyTimeoutMs")));
         Session session = new Session(builder.openAsync(Duration.ofMillis(call.number("timeoutMs"))), validated);
         session.probe = probe;
+        session.requests = requests;
         return add(call, session);
     }
 
@@ -277,6 +282,7 @@ public final class Adapter {
             case "index" -> index(call);
             case "steps" -> steps(call.session());
             case "answer" -> call.session().probe.answer(call.texts("answers"));
+            case "count" -> call.session().requests.answer = call.text("requests");
             case "probes" -> call.session().probe.calls();
             case "listen" -> listen(call);
             case "resume" -> {
