@@ -21,6 +21,8 @@ const suites: Record<string, () => Promise<(options: SuiteOptions) => Promise<vo
   verdict: async () => (await import('./suites/verdict.ts')).verdict,
   'verdict-percentages': async () => (await import('./suites/verdict-percentages.ts')).percentages,
   'verdict-probes': async () => (await import('./suites/verdict-probes.ts')).probes,
+  'verdict-requests': async () => (await import('./suites/verdict-requests.ts')).requests,
+  'idle-requests': async () => (await import('./suites/idle-requests.ts')).idleRequests,
   rush: async () => (await import('./suites/rush.ts')).rush,
   rollouts: async () => (await import('./suites/rollouts.ts')).rollouts,
   guards: async () => (await import('./suites/guards.ts')).guards,

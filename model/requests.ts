@@ -47,7 +47,7 @@ export interface Alarm extends Comparison {
   state: 'returning' | 'retrying' | 'dismissed' | 'final'
   /** The number of its alarms so far. */
   count: number
-  /** One of them has come or gone with the change, so the next such alarm is final. */
+  /** One with this signal has come or gone with the change, so the next such alarm is final. */
   isBlamed: boolean
   /** The processes that had the change at these alarms. */
   picks: string[]

@@ -1,4 +1,5 @@
 import { readdir, readFile } from 'node:fs/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
 
 /** Linux reports CPU time in units of 10 ms on all CPU architectures that Node.js supports (proc(5)). */
 const ticksPerSecond = 100
@@ -60,4 +61,11 @@ async function secondsIn (file: string, places = [11, 12]): Promise<number> {
   } catch {
     return NaN
   }
+}
+
+/** Waits, and returns the load of a process meanwhile. */
+export async function percentOfCore (pid: number, seconds: number): Promise<number> {
+  const before = await cpuSeconds(pid)
+  await sleep(seconds * 1000)
+  return (await cpuSeconds(pid) - before) / seconds * 100
 }

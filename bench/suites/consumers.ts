@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ConsumerList } from '../../model/consumer.ts'
 import { runProgram, startChild } from '../children.ts'
 import { buildFleet } from '../clients/go-fleet.ts'
-import { cpuSeconds } from '../measure/cpu-time.ts'
+import { cpuSeconds, percentOfCore } from '../measure/cpu-time.ts'
 import { describeMachine } from '../measure/machine.ts'
 import { median } from '../measure/quantile.ts'
 import { shown } from '../report/numbers.ts'
@@ -26,7 +26,7 @@ export function consumers (options: SuiteOptions): Promise<void> {
     const gap = `${1000 / replicasPerSecond}ms`
     const node = await startChangewell({ dist: options.dist, dataDir: join(folder, 'node') })
     const url = `http://127.0.0.1:${node.port}`
-    const empty = await percentOfCore(node, 5)
+    const empty = await percentOfCore(node.pid, 5)
     await startReplicas({ url, count: count - 1, gap })
     const program = resolve(options.dist, 'app/main.js')
     // A second fleet would repeat the names of the first one.
@@ -34,7 +34,7 @@ export function consumers (options: SuiteOptions): Promise<void> {
     await untilCounts(node, ({ current }) => current === count)
     // The node compiles code and collects garbage for some time after the connections have opened.
     await sleep(20_000)
-    const idle = await percentOfCore(node, Math.max(15, count / replicasPerSecond))
+    const idle = await percentOfCore(node.pid, Math.max(15, count / replicasPerSecond))
 
     const confirmation = await timesOf(node, trials, async () => {
       const { revision } = JSON.parse(await sendRequest(node, 'PUT', '/tenants/bench/collections/values/keys/key', { data: Date.now() }))
@@ -75,12 +75,6 @@ async function untilCounts (node: BenchServer, condition: (counts: Counts) => bo
     if (condition(counts)) return
     if (performance.now() > deadline) throw new Error(`unexpected states of the consumers: ${JSON.stringify(counts)}`)
   }
-}
-
-async function percentOfCore ({ pid }: BenchServer, seconds: number): Promise<number> {
-  const before = await cpuSeconds(pid)
-  await sleep(seconds * 1000)
-  return (await cpuSeconds(pid) - before) / seconds * 100
 }
 
 /** Returns two cells of a table: the median duration, and the median CPU time of the node. */

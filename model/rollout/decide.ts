@@ -94,13 +94,11 @@ export function decide (phase: Phase, look: Look): Action {
     case 'confirming':
       return waitForReports(look)
     case 'advancing':
-      return waitForLastWave(look) ?? waitForProof(look) ?? waitForRequests(look) ??
-        { type: 'advance' }
+      return waitForLastWave(look) ?? waitForProof(look) ?? { type: 'advance' }
     case 'resuming':
       return { type: 'resume' }
     case 'widening':
-      return waitForLastWave(look) ?? waitForRequests(look) ??
-        { type: 'start-wave', advance: phase.advance }
+      return waitForLastWave(look) ?? { type: 'start-wave', advance: phase.advance }
     case 'confirmed':
       return { type: 'confirm-stage', habits: phase.current.habits }
     case 'baking':
@@ -217,9 +215,10 @@ function waitForReports ({ record, facts, tracker: { lateSince, stage } }: Look)
   return { type: 'wait', lookAgainMs: Math.min(idleLookMs, 100 + lateMs / 4) }
 }
 
-/** A wave must be healthy for a short time before the next step. Returns null after this time. */
-function waitForLastWave ({ tracker: { wave } }: Look): Action | null {
-  if (wave === null || isOver(wave)) return null
+/** A wave must be healthy for a short time, and serve its requests, before the next step. */
+function waitForLastWave (look: Look): Action | null {
+  const { wave } = look.tracker
+  if (wave === null || isOver(wave)) return waitForRequests(look)
   return { type: 'wait', lookAgainMs: nextLookMsOf(wave) }
 }
 

@@ -51,7 +51,7 @@ export interface Judged {
   doubt?: string | null
 }
 
-/** What the request counters say about the instances with the values. */
+/** The result of the request counters of the instances with the values. */
 export interface RequestFacts {
   /** Set after a final alarm. */
   failure: Failure | null

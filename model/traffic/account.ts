@@ -1,6 +1,6 @@
-import type { RequestCounts } from '../requests.ts'
+import { shareSignals, type RequestCounts, type Signal } from '../requests.ts'
 import { between, nothing, plus, Window, type Period, type Served } from './counts.ts'
-import type { Sample } from './rule.ts'
+import { isAboveUsual, type Sample } from './rule.ts'
 
 /** One process, in one look of the leader. */
 export interface Reading {
@@ -21,7 +21,7 @@ export interface Reading {
 /** Caches and pools are cold for this time after a start or a change. */
 export const coldMs = 15_000
 
-/** A fault that starts late would drown in all earlier requests, so recent ones count separately. */
+/** Earlier requests would hide a fault that starts late, so recent ones also count alone. */
 const recentMs = 45_000
 
 /** The time that shows how an instance is doing without the change. */
@@ -37,6 +37,8 @@ export class Account {
   past = nothing
   /** Its last requests without the change. */
   before = new Window(beforeMs)
+  /** For each signal, its last report without the change that was worse than its past. */
+  readonly roughAt: Partial<Record<Signal, number>> = {}
   #whole = { own: nothing, others: nothing }
   #recent = { own: new Window(recentMs), others: new Window(recentMs) }
   /** The requests of the others since its last counted report. */
@@ -60,7 +62,11 @@ export class Account {
     if (!hasChange) this.past = served.past
     if (last === undefined) return nothing
     const period = between(last.counters, served.counters, reportedAt - last.at)
-    if (!hasChange && reading.isConfirmed && last.at >= this.confirmedAt) this.before.add(period)
+    if (hasChange || !reading.isConfirmed || last.at < this.confirmedAt) return period
+    this.before.add(period)
+    for (const signal of shareSignals) {
+      if (isAboveUsual(signal, period, this.past)) this.roughAt[signal] = reportedAt
+    }
     return period
   }
 

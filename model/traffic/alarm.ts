@@ -49,7 +49,7 @@ export function raise (
   facts: Pick<Alarm, 'picks' | 'at' | 'isShared'>
 ): Alarm {
   const count = (earlier?.count ?? 0) + 1
-  const isBlamed = earlier?.isBlamed === true
+  const isBlamed = earlier?.isBlamed === true && earlier.signal === finding.signal
   const isFinal = count >= alarmsMax || (isBlamed && afterMs < promptMs)
   return {
     ...facts,
@@ -80,7 +80,8 @@ export function conclude (alarm: Alarm, facts: Return): Alarm | null {
 
   if (isWell) {
     if (alarm.isBlamed) return { ...alarm, state: 'final' }
-    const startMs = now > readyAt + 2 * recoveryMs ? alarm.startMs : startMsOf(suspects, now)
+    // A recovery after a long wait says nothing about a start.
+    const startMs = now > readyAt + 2 * recoveryMs ? alarm.startMs : startMsOf(alarm, suspects)
     return { ...alarm, state: 'retrying', isBlamed: true, startMs }
   }
   // A restart can cost an instance its connections or its leadership, whatever its values are.
@@ -124,7 +125,8 @@ function recoveryOf (alarm: Alarm, suspects: Account[]): { isWell: boolean, isCl
 }
 
 /** A start with the earlier values shows for how long a start is rough with any values. */
-function startMsOf (suspects: Account[], now: number): number {
-  const roughMs = suspects.map(({ changedAt, before }) => now - changedAt - before.sum.ms + coldMs)
+function startMsOf ({ signal }: Alarm, suspects: Account[]): number {
+  const roughMs = suspects.map(({ changedAt, confirmedAt, roughAt }) => (
+    Math.max(confirmedAt, roughAt[signal] ?? -Infinity) - changedAt + coldMs))
   return Math.round(Math.max(usualTimes.startMs, ...roughMs))
 }

@@ -6,7 +6,7 @@ export interface Period extends RequestCounts {
   ms: number
 }
 
-/** What a node knows about the requests of one process. */
+/** The requests of one process, as its node knows them. */
 export interface Served {
   /** As in its last report. */
   counters: RequestCounts

@@ -66,7 +66,7 @@ export class Ledger {
 
     const others = sum(this.#control.map((account) => periods.get(account)!))
     const changed = this.#changed
-    const counted = changed.filter((account) => account.count(periods.get(account)!, others, startMs))
+    const counted = changed.filter((each) => each.count(periods.get(each)!, others, startMs))
     this.#own = plus(this.#own, sum(counted.map((account) => periods.get(account)!)))
     if (counted.length > 0) this.#others = plus(this.#others, others)
     // A new process has no past, so that of its predecessors stays.

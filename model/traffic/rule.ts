@@ -101,11 +101,20 @@ function usualOf (signal: ShareSignal, sample: Sample, programShare: number): nu
  * This is the generalized likelihood ratio test: T. L. Lai, Sequential Analysis, 2001.
  */
 function evidenceAbove (usual: number, bad: number, total: number): number {
-  const limit = Math.min(factor * usual + margin, (1 + usual) / 2)
+  const limit = limitOf(usual)
   if (bad <= limit * total) return 0
   const good = total - bad
   const ofGood = good === 0 ? 0 : good * Math.log(good / total / (1 - limit))
   return bad * Math.log(bad / total / limit) + ofGood
+}
+
+function limitOf (usual: number): number {
+  return Math.min(factor * usual + margin, (1 + usual) / 2)
+}
+
+/** Compares two shares, however few requests they have. */
+export function isAboveUsual (signal: ShareSignal, own: Period, usual: Period): boolean {
+  return shareOf(signal, own) > limitOf(shareOf(signal, usual))
 }
 
 /** Finds instances that had requests, and get almost none while the others still get theirs. */
@@ -116,7 +125,7 @@ function findIdle (all: Sample[]): Finding | null {
   const own = sum(samples.map((each) => each.own))
   const expected = samples.reduce((total, each) => total + expectedOf(each), 0)
   if (own.total >= expected / 20) return null
-  // Requests come in bursts, so each missing one says less than it would by chance alone.
+  // Requests come in bursts, so a missing one says less than it would if all were independent.
   const evidence = expected / 4
   const without = countsOf(othersOf(samples))
   return { signal: 'idle', evidence, with: countsOf(own), without, worst: samples[0]! }

@@ -118,6 +118,7 @@ const pages: Page[] = [
   {
     path: 'docs/concepts/rollouts.md', tokens: [], needs: ['prometheus'], saved: ['app.mjs', 'prometheus.yml'], ports: [8081, 8082, 9090],
   },
+  { path: 'docs/concepts/requests.md', tokens: [], saved: ['shop.mjs'], ports: [8081, 8082] },
   { path: 'docs/concepts/protection.md', tokens: [], setup: sharedTimeout },
   { path: 'docs/concepts/rings.md', tokens: [], setup: sharedTimeout },
   { path: 'docs/start/getting-started.md', tokens: [] },

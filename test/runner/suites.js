@@ -10,7 +10,7 @@ export const suites = ['quick', 'slow', 'ecosystem']
 const folders = {
   slow: [
     'clients/contract', 'clients/go', 'clients/python', 'test/cluster', 'test/crash', 'test/delivery/evidence',
-    'test/delivery/model', 'test/delivery/weather',
+    'test/delivery/model', 'test/delivery/requests', 'test/delivery/weather',
     'test/formats',
     'test/fuzz', 'test/raft/conformance', 'test/rollouts/transcripts', 'test/runner', 'test/simulation',
     'test/stalled-clients', 'test/store',
@@ -45,7 +45,8 @@ const ecosystem = {
   ],
   'test/extensions': ['outside-project', 'schema-libraries'],
   'test/flags': ['providers'],
-  'test/rollouts': ['apply', 'chat', 'expect', 'prometheus', 'warnings'],
+  'test/request-metrics': ['programs'],
+  'test/rollouts': ['apply', 'chat', 'expect', 'prometheus', 'request-views', 'warnings'],
   'test/sealed': ['recipes', 'terminal'],
   'test/tls': ['alternative-names', 'curl-and-openssl'],
   'test/transfer': ['incomplete-sources', 'other-readers', 'small-heap'],
@@ -57,6 +58,7 @@ const ecosystem = {
 const exceptions = {
   'test/cluster': ['lost-majority'],
   'test/console': ['functions'],
+  'test/delivery/requests': ['rule'],
 }
 
 /** Slow files that need Linux, root access, or a program that causes a fault. */

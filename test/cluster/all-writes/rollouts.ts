@@ -89,6 +89,14 @@ export const rollouts = {
     await team.until(id, 'undone')
   },
 
+  async * requests (team) {
+    await team.open(team.web, { consumer: { requests: () => ({ total: 0, failed: 0, refused: 0, slow: 0 }) } })
+    const { id } = await team.import([team.put('MODE', 'new')], { stages: endless, expect: ['refused'] })
+    yield
+    await team.until(id, ({ requests }) => requests !== undefined)
+    await team.site.send('POST', `/rollouts/${id}/finish`, {})
+  },
+
   async * refusedUndo (team) {
     const { site, tenant } = team
     const hook = await startHook(site.t, (response, call) => {

@@ -1,5 +1,5 @@
 /* A shared default, staging and protected production, with the real driver of rollouts and a virtual clock. */
-import type { RequestCounts } from '../../../model/requests.ts'
+import type { RequestCounts, Signal } from '../../../model/requests.ts'
 import type { StageRequest } from '../../../model/rollout-record.ts'
 import { Random } from '../../support/random.ts'
 import { Cluster } from '../weather/cluster.ts'
@@ -121,8 +121,8 @@ export class Site {
     return this.cluster.clock.pass(1000 * seconds)
   }
 
-  start (): Promise<void> {
-    return this.rollouts.start(this.#stages)
+  start (expect?: Signal[]): Promise<void> {
+    return this.rollouts.start(this.#stages, expect)
   }
 
   async until (condition: () => unknown): Promise<void> {

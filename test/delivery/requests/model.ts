@@ -8,6 +8,8 @@ export interface Shape {
   instances: number
   /** The further share of requests that the change fails in one program. */
   harm: number
+  /** The number of incidents a day, of each host and of each program. The default is one. */
+  incidents?: number
   stages?: StageRequest[]
   /** The time for which the programs run before the rollout. */
   pastSeconds?: number
@@ -24,15 +26,15 @@ export interface Run {
   text: string
 }
 
-export const usualStages = [{ ring: '5%', seconds: 600 }, { ring: '25%', seconds: 1800 }]
+const usualStages = [{ ring: '5%', seconds: 600 }, { ring: '25%', seconds: 1800 }]
 
 export async function runRequests (seed: number, shape: Shape): Promise<Run> {
-  const { programs, instances, harm, stages = usualStages, pastSeconds = 1800 } = shape
+  const { programs, instances, harm, incidents = 1, stages = usualStages, pastSeconds = 1800 } = shape
   const site = await Site.open({ seed, stages })
   const { random } = site
   const traffics = Array.from({ length: programs }, (_, at) => {
     const program = site.program(`service-${at}`, instances, { startMs: random.pick([1000, 5000, 15_000]) })
-    return new Traffic(program, noisy(random))
+    return new Traffic(program, { ...noisy(random), incidents })
   })
   const victim = random.pick(traffics)
   victim.style.effect = ({ hasChange }) => ({ failed: hasChange ? harm : 0 })

@@ -9,7 +9,7 @@ type Shares = Partial<Record<ShareSignal, number>>
 export interface TrafficStyle {
   /** Requests a second for each instance. */
   rate: number
-  /** The number of incidents a day: of the whole program, and of each of its hosts. */
+  /** The number of incidents a day, for the whole program and for each of its hosts. */
   incidents: number
   /** The probability that a tenth of the requests fail for 20 seconds after a start. */
   roughStarts: number
@@ -111,7 +111,9 @@ export class Traffic {
     if (known !== undefined) return known
     const counters = { total: 0, failed: 0, refused: 0, slow: 0 }
     const factor = this.style.spread ** normal(this.#random)
-    const machine = { factor, incident: new Incident(), counters, scraped: counters, seconds: 0, roughSeconds: 0, wasReady: false }
+    const machine = {
+      factor, incident: new Incident(), counters, scraped: counters, seconds: 0, roughSeconds: 0, wasReady: false,
+    }
     this.#machines.set(host, machine)
     return machine
   }

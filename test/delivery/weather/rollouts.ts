@@ -1,5 +1,6 @@
 import { supportedClusterVersion } from '../../../model/cluster-version.ts'
-import { isRolling, type ProposalRecord } from '../../../model/proposal-record.ts'
+import { isRolling, type Creation, type ProposalRecord } from '../../../model/proposal-record.ts'
+import type { Signal } from '../../../model/requests.ts'
 import { hasStarted, type HealthTarget, type StageRequest } from '../../../model/rollout-record.ts'
 import type { HealthResult } from '../../../model/rollout/health-log.ts'
 import { refusedParts } from '../../../model/trial.ts'
@@ -149,8 +150,9 @@ export class Rollouts implements Feed {
     }).join(', ')
   }
 
-  async start (stages: StageRequest[]): Promise<void> {
+  async start (stages: StageRequest[], expect?: Signal[]): Promise<void> {
     const draft = await startProposal(this.#database, [put('new')], stages)
+    if (expect !== undefined) (draft.step as Creation).proposal.rollout!.expect = expect
     this.#started++
     await this.#apply(draft)
     if (this.#started === 1) await this.#tick()

@@ -1,7 +1,7 @@
 /* A program for which a controller reports. The instances keep their state while the controller is away. */
 import type { Report } from '../../../plugins/features/delivery/consumers/reports.ts'
 import type { Random } from '../../support/random.ts'
-import type { Cluster, State } from './cluster.ts'
+import type { Cluster, Feed, State } from './cluster.ts'
 import { Link } from './link.ts'
 
 type Role = 'workload' | 'spare'
@@ -15,6 +15,10 @@ export interface WorkloadStyle {
   updateMs: number
   /** The instances fail with the change. */
   isHarmed: boolean
+  /** The default is the tenant of the feed. */
+  source?: Feed['source']
+  /** Returns the number of failures among the ten requests of a second. Absent without counters. */
+  failuresOf?: ((role: Role, hasChange: boolean) => number) | undefined
 }
 
 const ready: Status = { readiness: { state: 'ready' } }
@@ -68,7 +72,7 @@ export class Workload {
   #open (role: Role): void {
     const { name } = this.style
     const report: Report = {
-      ...this.#cluster.feed.source,
+      ...this.style.source ?? this.#cluster.feed.source,
       ...starting,
       [role]: true,
       name,
@@ -95,9 +99,17 @@ export class Workload {
       Object.assign(report, { readiness, rejected })
       if (readiness === ready.readiness) Object.assign(report, { revision: state.revision, trial: state.trial })
       if (JSON.stringify(report) !== before) link.send()
+      this.#count(report, role, state)
     }
     this.#links.set(role, link)
     link.after(1000, look)
+  }
+
+  #count (report: Report, role: Role, { trial, hasChange }: State): void {
+    const { total, failed } = report.requests ?? { total: 0, failed: 0 }
+    const failures = role === 'spare' && trial === undefined ? undefined : this.style.failuresOf?.(role, hasChange)
+    if (failures === undefined) delete report.requests
+    else report.requests = { total: total + 10, failed: failed + failures, refused: 0, slow: 0 }
   }
 
   #statusOfInstances ({ hasChange }: State): Status {

@@ -103,6 +103,7 @@ export class Processes {
       const isRejecting = trial !== undefined && values === 'rejected'
       return {
         ...this.#describe(process),
+        key: instance,
         tenantId: catalog.tenantByName(tenant)!.id,
         inherit: true,
         collections: undefined,

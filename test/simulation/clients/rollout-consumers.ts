@@ -43,7 +43,7 @@ export class RolloutConsumers {
     const fields = { name: 'web', instance: '', inherit: true, collections: undefined, trial: undefined, refused: [] }
     const progress = { startedAt: 0, reportedAt: rolloutMillis(this.#env), revision: this.#revision, wasUnwell: false }
     return tenantsIn(catalog, scope).map(({ id, name }) => (
-      { ...fields, ...progress, tenant: name, tenantId: id, program: `${id} web`, values: 'applied' }))
+      { ...fields, ...progress, key: name, tenant: name, tenantId: id, program: `${id} web`, values: 'applied' }))
   }
 
   /** Returns the input of the real verdict. */

@@ -109,7 +109,7 @@ export class TrialProcesses {
       const sentTrial = trial.id ?? undefined
       const rejected = rejects(trial) ? { revision, reason: 'invalid', trial: trial.id! } : undefined
       const refused = rejected === undefined ? [] : [trial.id!]
-      const reported = { revision, rejected, refused, reportedAt: end?.at ?? rolloutMillis(this.#env) }
+      const reported = { key: instance, revision, rejected, refused, reportedAt: end?.at ?? rolloutMillis(this.#env) }
       const names = { tenant, tenantId, name, instance, program: `${tenantId} ${name}`, pick, inherit, collections: undefined }
       const trials = { trial: confirmed.has(trial.id!) ? sentTrial : undefined, sentTrial, trialAt }
       return includes(tenantId) ? [{ ...names, ...reported, ...trials, startedAt, end, values: 'applied', wasUnwell: false }] : []

@@ -5,7 +5,7 @@ import { RequestHistory, type PackedServed } from './request-history.ts'
 import type { Rosters } from './rosters.ts'
 import { isReporting, processKeyOf, recentRefusalOf, type Roster, type Sighting } from './sighting.ts'
 
-/** The key of a running process, the time of its last report, its revision, some revisions before it, and its requests. */
+/** The key of a running process, the time of its last report, its revision, some earlier ones, and its requests. */
 export type Progress = [key: string, reportedAt: number, revision: number, trail: number[], served?: PackedServed]
 
 const trailMax = 4

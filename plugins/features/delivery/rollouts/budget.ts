@@ -75,7 +75,7 @@ export class Budget {
    * room. Returns null if none does.
    */
   fitTakeBack (record: ProposalRecord, view: TrialView, programId: string): Trial | null {
-    const trial = view.trial!
+    const trial = record.rollout!.trial!
     const running = ({ id, places }: ReachedProgram): Unit[] => places.flatMap(({ unit }) => (
       id === programId && isRunning(unit) ? [unit!] : []))
     this.#reserved.delete(record.id)

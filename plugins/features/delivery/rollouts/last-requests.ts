@@ -49,12 +49,13 @@ export class LastRequests {
     }
   }
 
-  /** Returns the stored figures. Those of the watch replace them after an alarm, or if they are 0. */
+  /** Returns the stored figures, or those of the watch after an alarm, or without a canary. */
   figures (record: ProposalRecord): ProgramRequests[] | undefined {
     const watched = this.#ledgers.figures(record, (id) => this.#alarms.get(id)) ?? []
     const all = record.rollout!.requests?.map((stored) => {
       const own = watched.find((each) => keyOf(each) === keyOf(stored))
-      return own !== undefined && (own.alarm !== undefined || stored.with.total === 0) ? own : stored
+      const isNews = own?.alarm !== undefined || stored.with.total === 0
+      return own !== undefined && isNews ? own : stored
     })
     return all && listFigures(all)
   }

@@ -116,7 +116,7 @@ export class RolloutRun {
       lookedAt,
       now: now(),
       time: time(),
-      requests: this.#requests.facts(this.#record),
+      requests: this.#requests.facts(this.#record, view),
       authorRefusal: authorRefusal(this.#record),
       isRestored,
       freeze: this.#frozen?.freeze,

@@ -66,10 +66,10 @@ export class TrialRequests {
 
   /** Returns the trial after the next step of an alarm, or null. Call this after `read`. */
   nextTrial (look: RequestLook): Trial | null {
-    const trial = look.view.trial!
+    const trial = look.record.rollout!.trial!
     const alarms = Object.entries(trial.alarms ?? {})
     if (alarms.some(([, { state }]) => state === 'final')) return null
-    const raised = this.#raise(look.view)
+    const raised = this.#raise(look)
     if (raised !== null) return raised
     for (const [id, alarm] of alarms.filter(([, { state }]) => state === 'returning')) {
       const hasPlaces = Object.hasOwn(trial.places, id)
@@ -79,23 +79,25 @@ export class TrialRequests {
     return null
   }
 
-  facts (record: ProposalRecord): RequestFacts {
+  facts (record: ProposalRecord, view: TrialView | null): RequestFacts {
     const alarms = Object.entries(record.rollout!.trial?.alarms ?? {})
     const inState = (wanted: Alarm['state']): [string, Alarm] | undefined => (
       alarms.find(([, { state }]) => state === wanted))
     const [final, returning] = [inState('final'), inState('returning')]
-    const doubts = [...this.#assessments].flatMap(([program, each]) => (
+    const doubts = [...view === null ? [] : this.#assessments].flatMap(([program, each]) => (
       each.result === 'unknown' ? [{ program, reason: each.reason }] : []))
     const [doubt] = doubts
     const isRetrying = ({ id }: CountedProgram): boolean => (
       record.rollout!.trial?.alarms?.[id]?.state === 'retrying')
+    // Gaps keep the second try from starting, and have no time limit.
+    const isInAlarm = returning !== undefined || doubts.some(({ program }) => isRetrying(program))
     const paused = returning && this.#describe(record, ...returning).reason
     return {
       failure: final ? this.#describe(record, ...final) : null,
       isShared: final?.[1].isShared === true,
       pause: paused ? pauseFor('recovering', `${paused}. ${returnText}`) : null,
       doubt: doubt ? describe(doubt.program, doubt.reason, record).reason : null,
-      hasOwnDeadline: returning !== undefined || doubts.some(({ program }) => isRetrying(program)),
+      hasOwnDeadline: isInAlarm && view?.gaps.length === 0,
     }
   }
 
@@ -106,8 +108,8 @@ export class TrialRequests {
     })
   }
 
-  #raise (view: TrialView): Trial | null {
-    const trial = view.trial!
+  #raise ({ record, view }: RequestLook): Trial | null {
+    const trial = record.rollout!.trial!
     const alarms: Record<string, Alarm> = {}
     for (const [{ id }, assessment] of this.#assessments) {
       const earlier = trial.alarms?.[id]
@@ -134,7 +136,7 @@ export class TrialRequests {
 
   /** Gives the change to other instances, once the first ones have had their time to recover. */
   #tryAgain ({ record, view, mayWiden }: RequestLook, id: string, alarm: Alarm): Trial | null {
-    const trial = view.trial!
+    const trial = record.rollout!.trial!
     const ledger = this.#ledgers.all.find((program) => program.id === id)?.ledger
     const programs = view.programs.filter((program) => program.id === id)
     const free = programs.flatMap((program) => program.free)

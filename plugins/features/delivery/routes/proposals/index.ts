@@ -97,7 +97,9 @@ async function proposalRoutes (instance: FastifyInstance): Promise<void> {
     const record = await findRollout(request, request.params.id)
     const shown = renderProposal(request, record)
     const events = record.events.map((event) => renderEvent(request, record, event))
-    const [progress, requests] = await Promise.all([renderProgress(request, record, shown.stages!), requestsOf(app, record)])
+    const [progress, requests] = await Promise.all([
+      renderProgress(request, record, shown.stages!), requestsOf(app, record),
+    ])
     return { ...shown, ...progress, ...requests && { requests }, events }
   })
 
