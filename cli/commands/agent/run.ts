@@ -3,7 +3,6 @@ import { basename } from 'node:path'
 import { stderr } from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { InvalidArgumentError, Option, type Command } from 'commander'
-import type { ConsumerOptions } from '../../../clients/node/src/consumer.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import { backoffMs } from '../../../lib/retry.ts'
 import { environmentWith } from '../../../app/config.ts'
@@ -21,7 +20,8 @@ import { LastEnd } from './last-end.ts'
 import type { Outcome } from './outcomes.ts'
 import { addProbeOptions, hasProbe } from './probe-options.ts'
 import { assertMarkable } from './ready-mark.ts'
-import { addMetricsOption, withRequests, type MetricsOptions } from './requests/metrics-option.ts'
+import type { RequestMeter } from './requests/meter.ts'
+import { addMetricsOption, withMeter, type MetricsOptions } from './requests/metrics-option.ts'
 import { runJob } from './run-job.ts'
 import { causeOf, Service } from './service.ts'
 import { addSubscriptionOptions, ringChoiceOf, Subscription, type SubscriptionOptions } from './subscription.ts'
@@ -36,7 +36,7 @@ interface Options extends SubscriptionOptions, MetricsOptions, Omit<SupervisorOp
   job?: true
 }
 
-type RunOptions = Options & Pick<ConsumerOptions, 'requests'> & { name: string }
+type RunOptions = Options & { name: string, meter: RequestMeter | undefined }
 
 /** Delays before `--restart` starts a program that has ended during its start. */
 const restartMsMin = 1000
@@ -104,8 +104,7 @@ async function run (target: Target, words: string[], options: Options): Promise<
   if (options.restart && options.cache === false) throw new ExplainedError('--restart needs the previous values on disk. Remove --no-cache.', 2)
   const name = basename(words[0]!).replace(/\p{Cc}/gu, '?').slice(0, 128) || 'run'
   const start = options.once ? runOnce : runAndReport
-  exitLike(await withRequests(options, (requests) => (
-    start(target, words, { ...options, name: options.name ?? name, requests }))))
+  exitLike(await withMeter(options, (meter) => start(target, words, { ...options, name: options.name ?? name, meter })))
 }
 
 /** Never uses earlier values: a job must not run twice, and no list of consumers would show it. */
@@ -161,7 +160,8 @@ async function subscribe (
   // After a signal, a program would fetch the committed values.
   const trials = options.signal === undefined ? undefined : false
   try {
-    const consumer = { name: options.name, instance, trials, job: options.job, requests: options.requests } as const
+    const { name, job, meter } = options
+    const consumer = { name, instance, trials, job, requests: meter && (() => meter.counts) } as const
     return await exitOnSignal(Subscription.open(target, options, consumer))
   } catch (error) {
     if (instance !== undefined) await failedInstances.add(instance)

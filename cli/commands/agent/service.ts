@@ -9,6 +9,7 @@ import { errorLine } from './error-line.ts'
 import { hasProbe, type ProbeOptions } from './probe-options.ts'
 import { ProgramProbe } from './program-probe.ts'
 import { ReadyMark } from './ready-mark.ts'
+import type { RequestMeter } from './requests/meter.ts'
 import { StopRequests } from './stop-requests.ts'
 import type { Subscription } from './subscription.ts'
 import { secretsOf, type OpenedValues } from './variables.ts'
@@ -18,6 +19,7 @@ export interface ServiceOptions extends ProbeOptions {
   signal?: NodeJS.Signals
   reportOutput?: true
   markReady?: string
+  meter?: RequestMeter | undefined
   /** In seconds, like the next two. */
   drain: number
   stopTimeout: number
@@ -107,6 +109,7 @@ export class Service {
     this.#secrets = secretsOf(values)
     this.#output = this.#options.reportOutput && new CapturedOutput(stderr)
     const options = { sharesTerminal: true, errorOutput: this.#output }
+    this.#options.meter?.noteRestart()
     this.#program = await Program.start(this.#words, environmentWith(values.opened), options)
     this.stops.follow(this.#program)
     void this.#program.exited.then(() => this.#wake())

@@ -1,6 +1,5 @@
 import { resolve } from 'node:path'
 import { Option, type Command } from 'commander'
-import type { ConsumerOptions } from '../../../clients/node/src/consumer.ts'
 import { ExplainedError } from '../../../lib/explained-error.ts'
 import type { Format } from '../../../formats/config/parse/format.ts'
 import { renderFile, renderFolder } from '../../../formats/config/render/render.ts'
@@ -19,7 +18,8 @@ import { Confirmer } from './confirmer.ts'
 import type { Files } from './destination.ts'
 import { flagFileOf } from './flag-file.ts'
 import { addProbeOptions } from './probe-options.ts'
-import { addMetricsOption, withRequests, type MetricsOptions } from './requests/metrics-option.ts'
+import type { RequestMeter } from './requests/meter.ts'
+import { addMetricsOption, withMeter, type MetricsOptions } from './requests/metrics-option.ts'
 import { stableInstance } from './stable-instance.ts'
 import { addSubscriptionOptions, Subscription, type SubscriptionOptions } from './subscription.ts'
 import { SyncedFile } from './synced-file.ts'
@@ -60,7 +60,7 @@ export default function sync (command: Command): void {
     .addOption(new Option('--flagd', 'Check each key as a feature flag, and write a .json file for the flagd providers of OpenFeature').conflicts(['nest', 'omitNull']))
   addSubscriptionOptions(command, 'the name of the collection')
     .action((target: Target, path: string, options: Options) => (
-      withRequests(options, (requests) => run(target, path, { ...options, requests }, command))))
+      withMeter(options, (meter) => run(target, path, options, command, meter))))
     .addHelpText('after', `
 Examples:
   changewell sync acme/production/nginx /etc/nginx/conf.d --check 'nginx -t' --exec 'nginx -s reload' --ready http://127.0.0.1/
@@ -70,7 +70,7 @@ Examples:
 }
 
 async function run (
-  target: Target, path: string, options: Options & Pick<ConsumerOptions, 'requests'>, command: Command
+  target: Target, path: string, options: Options, command: Command, meter: RequestMeter | undefined
 ): Promise<void> {
   if (path === '-') throw new ExplainedError('sync needs a file or a folder. For standard output, run: changewell export', 2)
   const format = layoutOf(path, { ...options, warn: printWarning })
@@ -82,7 +82,8 @@ async function run (
   const newFileMode = opener.hasKeys ? 0o600 : 0o666
   const instance = stableInstance(resolve(path))
   const name = [...target.collection].slice(0, 128).join('')
-  const subscription = await Subscription.open(target, options, { name, instance, requests: options.requests })
+  const requests = meter && (() => meter.counts)
+  const subscription = await Subscription.open(target, options, { name, instance, requests })
   try {
     const destination = format === null
       ? await SyncedFolder.open(resolve(path), target.collection, newFileMode)

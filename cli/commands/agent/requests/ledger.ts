@@ -1,17 +1,11 @@
 import type { RequestCounts } from '../../../../model/requests.ts'
+import { Falls } from './falls.ts'
 import type { Family } from './families.ts'
 import type { Reading } from './page.ts'
 import type { Series } from './series-table.ts'
 
 /** After an unexplained fall, requests are held back for this many pages. */
 const doubtPages = 3
-
-/** This many unexplained falls, each soon after the last, mean that several workers answer. */
-const workerFalls = 3
-const soonPages = 10
-
-/** After this many pages without a fall, only one process answers. */
-const calmPages = 100
 
 /** Some clients round their start time to seconds. */
 const startTimeSlackSeconds = 2
@@ -30,19 +24,18 @@ export class Ledger {
   readonly #last = new Map<number, Series>()
   /** The highest values before an unexplained fall. Their worker can answer again. */
   readonly #peaks = new Map<number, Series>()
+  readonly #falls = new Falls()
   #lastPage: Reading | undefined
   #lastPageMs = 0
   #family: Family | undefined
   #wasDown = false
-  #pagesSinceFall = Infinity
-  #falls = 0
 
   get counts (): RequestCounts {
     return { ...this.#counts }
   }
 
   get hasSeveralWorkers (): boolean {
-    return this.#falls >= workerFalls
+    return this.#falls.showSeveralWorkers
   }
 
   /** Call this when no process listens at the address. It explains a fall on the next page. */
@@ -60,7 +53,8 @@ export class Ledger {
       // The last family has counted the same requests.
       this.#forget()
     } else if (this.#hasFallen(page)) {
-      this.#doubt()
+      this.#falls.addFall(totalOf(this.#lastPage), totalOf(page))
+      this.#held = noRequests()
     } else {
       this.#count(page)
     }
@@ -101,13 +95,6 @@ export class Ledger {
     this.#peaks.clear()
   }
 
-  #doubt (): void {
-    const isRepeated = this.#pagesSinceFall < soonPages || this.hasSeveralWorkers
-    this.#falls = isRepeated ? this.#falls + 1 : 1
-    this.#pagesSinceFall = 0
-    this.#held = noRequests()
-  }
-
   #count (page: Reading): void {
     const held = this.#held
     for (const [key, series] of page.series) {
@@ -119,8 +106,8 @@ export class Ledger {
       if (outcome === 'failed' || outcome === 'refused') held[outcome] += count
       held.slow += Math.max(0, Math.min(count, slowSince(before, series)))
     }
-    if (++this.#pagesSinceFall >= calmPages) this.#falls = 0
-    if (this.#pagesSinceFall < doubtPages) return
+    this.#falls.addRise(totalOf(this.#lastPage), totalOf(page))
+    if (this.#falls.pagesSince < doubtPages) return
     if (!this.hasSeveralWorkers) this.#counts = sumOf(this.#counts, held)
     this.#held = noRequests()
   }
@@ -132,6 +119,12 @@ export class Ledger {
     if (last === undefined || peak === undefined) return last
     return last.count < peak.count && peak.count <= count ? peak : last
   }
+}
+
+function totalOf (page: Reading | undefined): number {
+  let total = 0
+  for (const { count } of page?.series.values() ?? []) total += count
+  return total
 }
 
 function noRequests (): RequestCounts {

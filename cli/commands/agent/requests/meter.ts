@@ -62,6 +62,11 @@ export class RequestMeter {
     return this.#now() < this.#freshUntil ? this.#ledger.counts : undefined
   }
 
+  /** An owner that restarts the program can say so. No request is then lost to a doubt. */
+  noteRestart (): void {
+    this.#ledger.noteDown()
+  }
+
   /** Never throws. Does nothing during another scrape, or during the rest after a large page. */
   async scrape (signal?: AbortSignal): Promise<void> {
     if (this.#isScraping || signal?.aborted || this.#now() < this.#restsUntil) return

@@ -1,7 +1,6 @@
 import { stderr } from 'node:process'
 import { Option, type Command } from 'commander'
 import { ExplainedError } from '../../../../lib/explained-error.ts'
-import type { RequestCounts } from '../../../../model/requests.ts'
 import { inLine } from '../../../terminal/guard.ts'
 import { printWarning } from '../../../terminal/print-warning.ts'
 import type { ProbeOptions } from '../probe-options.ts'
@@ -33,11 +32,11 @@ function assertMetricsUrl (command: Command): void {
 /**
  * Scrapes `--metrics-url` during some work.
  *
- * @param work gets the option `requests` for its consumers, or undefined without a URL
+ * @param work gets undefined without a URL
  */
-export async function withRequests<Result> (
+export async function withMeter<Result> (
   { metricsUrl, ready, readyTimeout }: MetricsOptions,
-  work: (requests: (() => RequestCounts | undefined) | undefined) => Promise<Result>
+  work: (meter: RequestMeter | undefined) => Promise<Result>
 ): Promise<Result> {
   if (metricsUrl === undefined) return await work(undefined)
   const meter = new RequestMeter({
@@ -52,7 +51,7 @@ export async function withRequests<Result> (
   const ended = new AbortController()
   const timer = setInterval(() => void meter.scrape(ended.signal), intervalMs)
   try {
-    return await work(() => meter.counts)
+    return await work(meter)
   } finally {
     clearInterval(timer)
     ended.abort()

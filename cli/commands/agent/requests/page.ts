@@ -1,7 +1,7 @@
 import { caddyCounters, CaddyTable } from './caddy-table.ts'
 import { caddyFamily, families, outcomeOf, pathLabels, type Family } from './families.ts'
 import type { ProbePaths } from './probe-paths.ts'
-import { parts, SeriesTable, type Part, type Series } from './series-table.ts'
+import { isNearer, parts, SeriesTable, type Part, type Series } from './series-table.ts'
 import type { Sample, SampleSink } from './text-format.ts'
 
 /** The request counters of one page. */
@@ -32,6 +32,8 @@ const startTimes = [
   'process_start_time_seconds', 'caddy_config_last_reload_success_timestamp_seconds',
 ]
 
+const bucketLimit = /[{,]le="([^"]*)"/
+
 /** Separates the keys of a family's second metric from those of its first. */
 const durationKeys = 2 ** 20
 
@@ -57,8 +59,14 @@ export class Page implements SampleSink {
     this.#probePaths = probePaths
   }
 
-  wants (name: string): boolean {
-    return samples.has(name) || startTimes.includes(name) || caddyCounters.includes(name)
+  wants (name: string, line: string): boolean {
+    const known = samples.get(name)
+    if (known === undefined) return startTimes.includes(name) || caddyCounters.includes(name)
+    if (known.part !== '_bucket') return true
+    // Most lines of a large page are buckets that are not needed.
+    const seconds = Number(bucketLimit.exec(line)?.[1]) * (known.unitSeconds ?? 1)
+    const nearest = this.#metrics.get(known.metric)?.table.limitSeconds ?? Infinity
+    return !Number.isFinite(seconds) || !isNearer(nearest, seconds)
   }
 
   declare (name: string): void {

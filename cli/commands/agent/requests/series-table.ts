@@ -104,7 +104,7 @@ function emptyRow (outcome: Outcome): Row {
 }
 
 /** Compares the ratios to a second. Of 0.5 and 2, the higher limit wins. */
-function isNearer (seconds: number, other: number): boolean {
+export function isNearer (seconds: number, other: number): boolean {
   if (!(seconds > 0)) return false
   const ratio = Math.max(seconds, 1 / seconds)
   const otherRatio = Math.max(other, 1 / other)

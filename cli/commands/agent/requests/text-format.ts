@@ -12,8 +12,8 @@ export interface Sample {
 }
 
 export interface SampleSink {
-  /** Gets the name of each sample. Only the wanted ones are parsed. */
-  wants: (name: string) => boolean
+  /** Gets the name and the line of each sample. Only the wanted ones are parsed. */
+  wants: (name: string, line: string) => boolean
   add: (sample: Sample) => void
   /** Gets the name in each `# TYPE` line. */
   declare: (name: string) => void
@@ -23,7 +23,7 @@ export interface SampleSink {
 const lineLengthMax = 64 * 1024
 
 const quoted = String.raw`"([^"\\]*(?:\\.[^"\\]*)*)"`
-const plainName = /^[a-zA-Z_:][\w:.]*(?=[ \t]*\{|[ \t]+[-+.\dNnIi])/
+const plainName = /^[a-z_:][\w:.]*(?=[ \t]*\{|[ \t]+(?:[-+.\d]|nan\b|inf\b))/i
 const quotedName = new RegExp(String.raw`^\{[ \t]*${quoted}[ \t]*(?:,|(?=\}))`)
 const typeLine = /^#[ \t]*TYPE[ \t]+"?([^\s"]+)/
 const label = new RegExp(
@@ -76,7 +76,7 @@ export class TextFormatReader {
     if (start === null) return this.#readOtherText(line)
     this.#hasMetrics = true
     const name = withoutDots(start[1] ?? start[0])
-    if (text.length > lineLengthMax || !this.#sink.wants(name)) return
+    if (text.length > lineLengthMax || !this.#sink.wants(name, line)) return
     this.#sink.add(parseSample(name, line, start[0].length, plain === null))
   }
 
