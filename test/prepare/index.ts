@@ -3,6 +3,7 @@ import { languages } from '../../clients/contract/languages.ts'
 import { program } from '../support/build.ts'
 import { actuatorJars } from './actuator.ts'
 import { consulPrograms, goFlagd, goLibraries } from './go.ts'
+import { instrumentedGo, instrumentedNode, instrumentedPython, instrumentedSpring } from './instrumented.ts'
 import { mavenRepository, micronautJars, nimbusJars, springBootJars, springConsulJars } from './maven.ts'
 import { commonJsTools, fastifyPlugins, nodeFlagd, nodeFrameworks, schemaLibraries } from './npm.ts'
 import type { Preparation } from './preparation.ts'
@@ -12,10 +13,10 @@ import { previousBuild, version1Build, version2Build, version3Build, version4Bui
 /** The lists run in parallel. Each tool has one list, because Maven does not lock its cache. */
 const ecosystem = [
   [previousBuild, version4Build, version3Build, version2Build, version1Build, nodeFrameworks, nodeFlagd, commonJsTools,
-    fastifyPlugins, schemaLibraries, pythonFlagd],
+    fastifyPlugins, schemaLibraries, pythonFlagd, instrumentedNode, instrumentedPython],
   [nimbusJars, springConsulJars, micronautJars, mavenRepository, ...Object.values(springBootJars),
-    ...Object.values(actuatorJars)],
-  [goLibraries, consulPrograms, goFlagd],
+    ...Object.values(actuatorJars), instrumentedSpring],
+  [goLibraries, consulPrograms, goFlagd, instrumentedGo],
 ]
 
 const argument = process.argv.slice(2).join(' ')

@@ -20,7 +20,7 @@ export const schemaLibraries = packages('schema-libraries', ['npm install zod fa
 export const commonJsTools = packages('commonjs-tools', ['npm install jest@30 typescript@5'])
 
 /** A folder with the `node_modules` that the commands install. */
-function packages (name: string, commands: string[]): Preparation {
+export function packages (name: string, commands: string[]): Preparation {
   const variables = {
     npm_config_before: publishedBefore,
     npm_config_audit: 'false',

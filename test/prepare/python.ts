@@ -5,7 +5,7 @@ import { Preparation, shell } from './preparation.ts'
 const [, , , installFlagd] = await blocksOf('docs/start/feature-flags.md', 'sh')
 
 /** Native modules work with only one kind of interpreter. */
-const interpreter = spawnSync('python3', ['-c', 'import sys; print(sys.implementation.cache_tag)'], { encoding: 'utf8' }).stdout
+export const interpreter = spawnSync('python3', ['-c', 'import sys; print(sys.implementation.cache_tag)'], { encoding: 'utf8' }).stdout
 
 /** A folder for PYTHONPATH. */
 export const pythonFlagd = new Preparation('python-flagd', {

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 
 /** The programs that tests use, and where to get them. `.ci/install` installs each of them. */
 const packages = {
+  caddy: 'conda-forge package: caddy',
   chromium: 'Debian package: chromium',
   consul: 'conda-forge package: consul',
   curl: 'Debian package: curl',
