@@ -4,10 +4,12 @@ import { delimiter, join } from 'node:path'
 import { promisify } from 'node:util'
 import t, { type Test } from 'tap'
 import type { ConsumerReport } from '../../../model/consumer.ts'
+import type { RequestCounts } from '../../../model/requests.ts'
 import { start, type RunningCommand } from '../../../test/app/command.ts'
 import { Site } from '../../../test/delivery/setup.ts'
 import { blocksOf } from '../../../test/docs/code.ts'
 import { actuatorJars } from '../../../test/prepare/actuator.ts'
+import { instrumentedSpring } from '../../../test/prepare/instrumented.ts'
 import { springBootJars } from '../../../test/prepare/maven.ts'
 import { filesIn } from '../../../test/support/build.ts'
 import { matches } from '../../../test/support/matches.ts'
@@ -43,6 +45,13 @@ t.test('an application', { skip }, async (t) => {
     await t.test(`on Spring Boot ${version} without Actuator`, (t) => checkAvailability(t, plain))
     await t.test(`on Spring Boot ${version} as a job`, (t) => checkJob(t, plain))
   }
+  const newest = [library, resources, springBootJars[4].path('*')]
+  await t.test('reports its requests', { skip: instrumentedSpring.missing }, (t) => checkRequests(t, newest))
+  await t.test('warns if it cannot count requests', async (t) => {
+    const { site, launch } = await prepare(t, newest, 'changewell.count-requests=true')
+    await site.write({ work: 'serve' })
+    await t.resolves(launch('runner.Runner').waitForOutput(/count-requests has no effect.*spring-boot-starter-actuator/))
+  })
 }).catch(t.threw)
 
 async function compile (folder: string, classPath: string[], sources: string[]): Promise<void> {
@@ -107,6 +116,28 @@ async function checkHealth (t: Test, plain: string[], version: 3 | 4): Promise<v
     await site.write({ db: 'down', mail: 'out_of_service' })
     t.equal(await reported('unready', 'db is DOWN, mail is OUT_OF_SERVICE'), first)
   })
+}
+
+async function checkRequests (t: Test, plain: string[]): Promise<void> {
+  const classes = tempDir(t)
+  const classPath = [classes, ...plain, instrumentedSpring.path('*')]
+  await compile(classes, classPath, ['clients/spring/test/Routes.java'])
+  const { site, launch, reports } = await prepare(t, classPath, 'changewell.count-requests=true')
+  await site.write({ work: 'serve' })
+  const pattern = /Listening on (\d+)\./
+  const application = launch('routes.Routes', '--server.address=127.0.0.1', '--server.port=0')
+  const [, port] = pattern.exec(await application.waitForOutput(pattern))!
+  /** Sends the requests, and waits for a report with this total. */
+  async function countsAfter (paths: string[], total: number): Promise<RequestCounts> {
+    for (const path of paths) await (await fetch(`http://127.0.0.1:${port}${path}`)).text()
+    await waitFor(() => (reports.at(-1)?.requests?.total ?? 0) >= total, `${total} requests`, 60)
+    return reports.at(-1)!.requests!
+  }
+
+  // The first requests of a JVM can be slow.
+  const { slow, ...first } = await countsAfter(['/actuator/health', '/actuator', '/ping', '/', '/throw', '/missing'], 3)
+  t.strictSame(first, { total: 3, failed: 1, refused: 1 })
+  t.strictSame(await countsAfter(['/events', '/slow'], 5), { ...first, total: 5, slow: slow + 1 })
 }
 
 async function checkAvailability (t: Test, classPath: string[]): Promise<void> {

@@ -43,6 +43,10 @@ final class Location extends ConfigDataResource {
         return settings.builder(application, tenant, probe).consumerCollections(collection).folder(folder());
     }
 
+    boolean countsRequests() {
+        return settings.countRequests() && !isLocal();
+    }
+
     boolean isJob() {
         return settings.job();
     }

@@ -17,7 +17,7 @@ record Settings(
         String callCa, String callCert, String callKey, String rings, String instance, String cache,
         @DefaultValue("3s") Duration waitForCurrent, @DefaultValue List<String> allowExpressions,
         @DefaultValue List<String> allowOverrides,
-        boolean readiness, @DefaultValue("2m") Duration readyTimeout, boolean job) {
+        boolean readiness, @DefaultValue("2m") Duration readyTimeout, boolean job, boolean countRequests) {
 
     ReplicaBuilder builder(String application, String tenant, HealthProbe probe) {
         // The names of the command count only if Spring's own names do not set the same group.

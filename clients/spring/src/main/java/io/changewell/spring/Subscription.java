@@ -5,6 +5,7 @@ import static java.util.concurrent.TimeUnit.MILLISECONDS;
 import io.changewell.client.Decrypter;
 import io.changewell.client.LocalReplica;
 import io.changewell.client.Replica;
+import io.changewell.client.ReplicaBuilder;
 import io.changewell.client.Status;
 import io.changewell.client.Validator;
 import io.changewell.client.View;
@@ -45,6 +46,7 @@ final class Subscription implements Validator {
     private volatile boolean restartsSoon;
     private final StartReads readAtStart = new StartReads();
     private final HealthProbe probe = new HealthProbe();
+    private final ServedRequests requests = new ServedRequests();
     /** Null if the application uses a cluster. */
     private LocalReplica local;
 
@@ -86,7 +88,9 @@ final class Subscription implements Validator {
     }
 
     private CompletableFuture<Replica> openReplica() {
-        return location.builder(probe).decrypter(decrypter).validator(this).confirmManually().openAsync(OPEN_TIMEOUT);
+        ReplicaBuilder builder = location.builder(probe);
+        if (location.countsRequests()) builder.requests(requests::counts);
+        return builder.decrypter(decrypter).validator(this).confirmManually().openAsync(OPEN_TIMEOUT);
     }
 
     @Override
@@ -119,6 +123,7 @@ final class Subscription implements Validator {
             context.getBeanFactory().registerSingleton("changewellLocalReplica", local);
         }
         probe.watch(context);
+        if (location.countsRequests()) requests.watch(context);
         Refresher ready = new Refresher(context, location, first, readAtStart);
         restartsSoon = location.isJob() && !(newer.isDone() && lastFailure.is(newer.join()));
         // A current replica can already report an end, and an accepted state causes no new status.
