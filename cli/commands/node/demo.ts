@@ -7,6 +7,7 @@ import type { ConsumerList } from '../../../model/consumer.ts'
 import { openCall, type Call } from '../../api/call.ts'
 import { exitWith, stopSignals } from '../../processes/process-group.ts'
 import { createCompany, instances, introduction, serviceSource } from './demo/company.ts'
+import { sendOrders } from './demo/customers.ts'
 import { Narrator } from './demo/narrator.ts'
 import { Sandbox } from './demo/sandbox.ts'
 
@@ -61,14 +62,16 @@ async function play (sandbox: Sandbox, signal: AbortSignal): Promise<void> {
     for (const [at, { name, service, collection }] of instances.entries()) {
       const port = String(ports[at])
       const names = ['--url', url, '--name', service, '--instance', name, '--cache', name]
-      const probe = ['--ready', `http://127.0.0.1:${port}/`, '--ready-timeout', readyTimeout, '--report-output']
+      const probe = ['--ready', `http://127.0.0.1:${port}/health`, '--ready-timeout', readyTimeout, '--report-output']
+      const metrics = ['--metrics-url', `http://127.0.0.1:${port}/metrics`]
       // --restart is for a busy machine, where the service can crash after its start time.
-      const options = [...names, ...probe, '--restart']
+      const options = [...names, ...probe, ...metrics, '--restart']
       sandbox.start(name, ['run', collection, ...options, '--', process.execPath, 'service.js', port], {
         onLine: (line) => narrator.hear(name, line),
       })
     }
     await repeatUntil(() => areAllRunning(call))
+    sendOrders(ports, signal)
     stdout.write(introduction(url))
     narrator.start()
     await repeatUntil(() => narrator.tell().then(() => false))

@@ -8,7 +8,7 @@ const production = 'example/production'
 const defaults = { TIME_ZONE: 'UTC', CURRENCY: 'EUR', LOG_LEVEL: 'info' }
 
 const services = {
-  checkout: { PAYMENT_TIMEOUT_MS: 2000 },
+  checkout: { PAYMENT_TIMEOUT_MS: 2000, LOCALE: 'en-US' },
   search: { PAGE_SIZE: 20 },
   mail: { SENDER: 'shop@example.com' },
 }
@@ -18,23 +18,33 @@ export const instances = Object.keys(services).flatMap((service) => [1, 2].map((
 
 /**
  * An ordinary program, which knows nothing of Changewell. It crashes with an unknown time zone. With an invalid
- * currency, it keeps running and fails each request. Its argument is its port.
+ * currency, it keeps running and fails its probe. With an invalid locale, only its orders fail. Its argument is its port.
  */
 export const serviceSource = `
 process.on('uncaughtExceptionMonitor', (error) => console.log('crashes: ' + error))
-const { TIME_ZONE: timeZone, CURRENCY: currency } = process.env
+const { TIME_ZONE: timeZone, CURRENCY: currency, LOCALE: locale } = process.env
 const clock = new Intl.DateTimeFormat('en', { timeZone })
+const price = (locale) => new Intl.NumberFormat(locale, { style: 'currency', currency }).format(42)
+const orders = { 200: 0, 500: 0 }
 let hasFailed = false
 
-require('node:http').createServer((request, response) => {
+function metrics () {
+  const lines = Object.entries(orders).map(([status, count]) => (
+    'http_requests_total{path="/order",status="' + status + '"} ' + count))
+  return ['# TYPE http_requests_total counter', ...lines, ''].join('\\n')
+}
+
+require('node:http').createServer(({ url }, response) => {
+  if (url === '/metrics') return response.setHeader('content-type', 'text/plain').end(metrics())
   try {
-    response.end(new Intl.NumberFormat('en', { style: 'currency', currency }).format(42))
+    response.end(url === '/order' ? price(locale) : price('en'))
   } catch (error) {
     response.writeHead(500).end()
     console.error(String(error))
     if (!hasFailed) console.log('keeps running, but answers with status 500')
     hasFailed = true
   }
+  if (url === '/order') orders[response.statusCode]++
 }).listen(process.argv[2], '127.0.0.1', () => {
   console.log('runs in the time zone ' + clock.resolvedOptions().timeZone + ' with the currency ' + currency)
 })
@@ -60,7 +70,7 @@ function creationOf (tenant: string, values: object): object[] {
 }
 
 export function introduction (url: string): string {
-  const pageOf = (key: string): string => `${url}/#/data/${encodeURIComponent(production)}/env/${key}`
+  const pageOf = (key: string, tenant = production): string => `${url}/#/data/${encodeURIComponent(tenant)}/env/${key}`
   return `
 Console: ${url}/
 
@@ -75,6 +85,11 @@ Make a mistake:
 Make a mistake that crashes nothing:
   4. Open ${pageOf('CURRENCY')}
   5. Replace EUR with EURO in the same way. The services then answer with status 500, and their probe notices it.
+
+Make a mistake that passes the probe:
+  6. Open ${pageOf('LOCALE', `${production}/checkout`)}
+  7. Replace en-US with en_US. The probe passes, but the orders of the demo's customers fail. The cluster compares the
+     requests of the instances, tries twice to rule out chance, and takes the change back in about two minutes.
 
 Then try the time zone Europe/Berlin, which reaches all instances. Ctrl-C stops the demo and deletes its data.
 

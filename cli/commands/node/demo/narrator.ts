@@ -13,6 +13,7 @@ const phrases: Record<string, string> = {
   started: 'has started',
   'stage-started': 'tries the change on a few instances',
   'stage-passed': 'has passed a stage',
+  resumed: 'continues',
   aborted: 'takes the change back',
   finished: 'stores the change for all instances',
 }
