@@ -12,7 +12,7 @@ import { programText } from './rollout-progress.ts'
 
 export type Alarm = ProgramRequests & { alarm: Signal }
 
-type Judged = Pick<RolloutDetails, 'state' | 'events' | 'requests'>
+type Judged = Pick<RolloutDetails, 'reason' | 'requests'>
 
 export const effectTexts: Record<Signal, string> = {
   failed: 'more failed requests',
@@ -30,10 +30,11 @@ export function expectText (expect: readonly Signal[] = []): string | undefined 
 }
 
 /** Returns the program whose requests have made the cluster pause, abort or undo a rollout. */
-export function alarmOf ({ state, events, requests = [] }: Judged): Alarm | undefined {
-  const isStopped = state === 'paused' || state === 'aborted' || state === 'undone'
-  if (!isStopped || events.at(-1)?.identity !== undefined) return undefined
-  return requests.find((program): program is Alarm => program.alarm !== undefined)
+export function alarmOf ({ reason = '', requests = [] }: Judged): Alarm | undefined {
+  // Several programs can have an alarm, and a person or a crash can end a rollout during one.
+  const isReason = (program: ProgramRequests): program is Alarm => program.alarm !== undefined &&
+    reason.toLowerCase().includes(alarmText(program.alarm, program).toLowerCase())
+  return requests.find(isReason)
 }
 
 /** Returns the figures of an alarm, and then its program. */

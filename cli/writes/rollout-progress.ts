@@ -1,5 +1,6 @@
 import { stderr } from 'node:process'
 import { escapeLine } from '../../lib/escape-controls.ts'
+import { alarmOf, alarmSentences, secondTryText } from '../../presentation/requests.ts'
 import type { RolloutDetails } from '../../presentation/responses.ts'
 import {
   countsText, isInWaves, returningText, statusCountsOf, triedText,
@@ -53,11 +54,14 @@ export class RolloutProgress {
     this.#isFailing = true
   }
 
-  #showEvents ({ events }: RolloutDetails): void {
+  #showEvents (rollout: RolloutDetails): void {
+    const { events } = rollout
     for (const event of events.slice(this.#eventCount)) {
       const { reason, ...withoutReason } = event
       const shown = finalEvents.includes(event.type) ? withoutReason : event
-      const line = stderr.isTTY ? plainEventText(shown) : eventText(shown)
+      const line = stderr.isTTY
+        ? alarmPauseText(event, rollout) ?? plainEventText(shown)
+        : eventText(shown)
       if (line !== null) stderr.write(`${line}\n`)
     }
     this.#eventCount = events.length
@@ -98,11 +102,20 @@ export class RolloutProgress {
   }
 }
 
+/** Returns undefined unless the requests of a program have caused this pause. */
+function alarmPauseText (event: Event, { requests = [] }: RolloutDetails): string | undefined {
+  const alarm = event.type === 'paused' ? alarmOf({ ...event, requests }) : undefined
+  if (alarm === undefined) return undefined
+  const lines = [...alarmSentences(alarm), secondTryText].map((line) => `  ${escapeLine(line)}`)
+  return ['Paused after an alarm.', ...lines].join('\n')
+}
+
 /** Returns null if the event needs no line. */
 function plainEventText (event: Event): string | null {
   const { type, ring: label, identity, reason } = event
   if (identity !== undefined || reason !== undefined) return eventText(event)
   if (type === 'stage-passed') return `Stage ${escapeLine(label!)} has passed.`
+  if (type === 'resumed') return 'The rollout continues.'
   if (type === 'finished') return 'The change is stored.'
   return impliedEvents.includes(type) ? null : eventText(event)
 }

@@ -56,8 +56,8 @@ function Review ({ stored, error, reload }: { stored: Proposal, error: Error | u
   const counted = proposal.requests ?? []
   const isLive = isRolling(proposal) || proposal.isWatched === true
   const requests = counted.length > 0 && <Requests programs={counted} expect={proposal.expect} isLive={isLive} />
-  // The figures of an alarm explain the result.
-  const isExplained = alarmOf(proposal) !== undefined
+  // The figures of an alarm explain the result, so they come first.
+  const alarm = alarmOf(proposal)
   return (
     <div class='review'>
       <Path />
@@ -69,11 +69,11 @@ function Review ({ stored, error, reload }: { stored: Proposal, error: Error | u
       </p>
       <Failure error={error} />
       <Decision proposal={proposal} effects={effects} onChange={reload} />
-      {isExplained && requests}
+      {alarm !== undefined && requests}
       {deliveries.tenants.length > 0 && <Deliveries {...deliveries} revision={proposal.revision!} />}
-      {proposal.exposure !== undefined && <Canaries exposure={proposal.exposure} />}
+      {proposal.exposure !== undefined && <Canaries exposure={proposal.exposure} alarm={alarm} />}
       {hasStarted && stages}
-      {!isExplained && requests}
+      {alarm === undefined && requests}
       {results !== undefined && <Results results={results} />}
       {programs.length > 0 && <Programs programs={programs} />}
       <div class='columns'>

@@ -118,6 +118,18 @@ export async function checkLogin (t: Test, old: string): Promise<void> {
   }))
 }
 
+/** The release refuses `expect`, and judges no requests. */
+export async function checkExpect (t: Test, old: string): Promise<void> {
+  const cluster = new Cluster(t, {}, old)
+  const { url } = await cluster.add()
+  await waitForVersion(cluster, 5)
+  const changewell = (line: string) => run(t, line.split(' '), { CHANGEWELL_URL: url })
+  await changewell('tenants create acme')
+  await changewell('collections create acme/env')
+  const result = await changewell('put acme/env A 1 --stages 5%:1s --expect refused')
+  matches(t, result, { code: 0, stdout: '1\n', stderr: /^changewell: warning: --expect and Changewell-Expect have no effect/ })
+}
+
 /** Runs the scheduled backups of the manual before and after an upgrade, and restores with the old release. */
 export async function checkWayBack (t: Test, old: string): Promise<void> {
   const cluster = new Cluster(t, {}, old)

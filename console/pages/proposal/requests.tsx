@@ -12,7 +12,7 @@ interface Props {
   isLive: boolean
 }
 
-const firstPrograms = 5
+const firstPrograms = 4
 
 /** The bars of a program end at its largest share, or here, so that noise stays small. */
 const scaleMin = 0.1

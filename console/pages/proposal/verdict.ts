@@ -34,7 +34,7 @@ export function verdictOf (proposal: Proposal, effects: ProposalEffects | undefi
 /** The sentences of the alarm replace the stored reason, which has the same figures. */
 function withAlarm ({ headline, fact, advice }: Situation, alarm: Alarm, { state, commit }: Proposal): Situation {
   const figures = alarmSentences(alarm).join(' ')
-  if (state === 'paused') return { headline: 'Paused after a first alarm', fact: figures, advice: secondTryText }
+  if (state === 'paused') return { headline: 'Paused after an alarm', fact: figures, advice: secondTryText }
   const sentences = [fact, advice, expectHint(alarm, commit !== undefined)]
   return { headline, fact: figures, advice: sentences.filter((each) => each !== undefined).join(' ') }
 }
