@@ -130,7 +130,7 @@ export class ControlledNamespace {
     await this.patch(`deployments/${name}/status`, { status })
   }
 
-  async setReady (pod: string): Promise<void> {
+  async setReady (pod: string, podIP = '10.0.0.1'): Promise<void> {
     const time = new Date().toISOString().replace(/\.\d+/, '')
     const conditions = ['PodReadyToStartContainers', 'Initialized', 'Ready', 'ContainersReady', 'PodScheduled']
       .map((type) => ({ type, status: 'True', lastTransitionTime: time }))
@@ -145,7 +145,7 @@ export class ControlledNamespace {
       restartCount: 0,
       state: { running: { startedAt: time } },
     }
-    const status = { phase: 'Running', podIP: '10.0.0.1', startTime: time, conditions, containerStatuses: [container] }
+    const status = { phase: 'Running', podIP, podIPs: [{ ip: podIP }], startTime: time, conditions, containerStatuses: [container] }
     await this.patch(`pods/${pod}/status`, { status }, 'kubelet')
   }
 }
