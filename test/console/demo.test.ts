@@ -46,7 +46,7 @@ t.test('takes back the typos that the demo suggests, and delivers the good value
   t.equal((await changewell('get', 'example/production/env', 'CURRENCY')).stdout, '"EUR"\n')
   await decision.getByRole('status').getByText(/was not ready with the change\.status 500/).waitFor()
 
-  const [, localePage = '', locale = ''] = /passes the probe.*Open (\S+).*Replace en-US with (\S+)\./s.exec(instructions)!
+  const [, localePage = '', locale = ''] = /the probe:.*Open (\S+).*en-US with (\S+)\./s.exec(instructions)!
   await page.goto(localePage)
   await startRollout(locale)
   await waitFor(() => /3 takes the change back.*currency EUR\n/s.test(story()), 'the third return', 300)

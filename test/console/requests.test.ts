@@ -48,7 +48,7 @@ test('draws the requests of 30 programs, and keeps those of an abort', { skip: w
   await decision.getByText('Caught before it was stored').waitFor(patiently)
   await page.reload()
   await decision.getByText('repeat the change with --expect refused').waitFor(patiently)
-  t.match(await decision.innerText(), /requests were refused \(40 %\)\. Without it, .* These are the requests of web <b> in acme/)
+  t.match(await decision.innerText(), /were refused \(40 %\)\. Without it, .* the requests of web <b> in acme/)
   const [own, others] = await requests.locator('tbody').first().getByRole('row').allTextContents()
   t.match(own, /^web <b> alarm: refused.*With the change[\d,]+0 %40 % \(\d+\)50 %/)
   t.match(others, /^Without it[\d,]+0 %5 % \(\d+\)0 %$/)

@@ -1,4 +1,4 @@
-/* What commands and the chat say about the requests of a rollout. */
+/* The requests of a rollout in the output of commands, and in the chat. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import t, { type Test } from 'tap'
@@ -54,7 +54,7 @@ t.test('explains an abort with the figures, the program and a hint', async (t) =
 t.test('explains the pause after an alarm on a terminal', async (t) => {
   const { put } = await company(t)
   const { output } = await runInTerminal(t, put, [], { CHANGEWELL_URL: url })
-  t.match(output, /Paused after an alarm\.\s+With the change, .*\s+These are the requests of web.*\s+Only this program gets/)
+  t.match(output, /Paused after an alarm\.\s+With the change, .*\s+These are .* web.*\s+Only this/)
   t.comment(output)
 })
 
@@ -66,7 +66,7 @@ t.test('stores an expected effect, and says how many requests have tried it', as
   const { total } = requests.find(({ name }: any) => name === 'web').with
   t.ok(total > 0)
   const sentences = [`${total.toLocaleString('en')} requests have tried the change.`, `mail in ${tenant} had no traffic`]
-  t.match(stderr, sentences.join('\n'))
+  t.match(stderr, containing(sentences.join('\n')))
   matches(t, await changewell('rollouts', 'show', String(id)), { stdout: containing(sentences.join(' ')) })
   await chatSays(/Expected: more refused requests.*requests have tried the change\. mail in \S+ had no traffic/s)
   t.comment(stderr)

@@ -18,7 +18,8 @@ export const instances = Object.keys(services).flatMap((service) => [1, 2].map((
 
 /**
  * An ordinary program, which knows nothing of Changewell. It crashes with an unknown time zone. With an invalid
- * currency, it keeps running and fails its probe. With an invalid locale, only its orders fail. Its argument is its port.
+ * currency, it keeps running and fails its probe. With an invalid locale, only its orders fail.
+ * Its argument is its port.
  */
 export const serviceSource = `
 process.on('uncaughtExceptionMonitor', (error) => console.log('crashes: ' + error))
