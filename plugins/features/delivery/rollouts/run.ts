@@ -109,7 +109,9 @@ export class RolloutRun {
     const consumers = await audiences.survey((stage) => tracker.timingOf(stage, lookedAt))
     const hasNewFreezes = database.settings.freezes !== this.#frozen?.list
     if (hasNewFreezes && !isHeld) await this.#findFreeze()
-    if (view !== null && await this.#followAlarms(view, isHeld)) return
+    const mayWiden = !isHeld && this.#frozen?.freeze === undefined
+    const alarmed = view && this.#requests.follow({ record: this.#record, view, mayWiden })
+    if (alarmed !== null) return await this.#storeAlarms(alarmed)
     const isClearing = await waitsForWithdrawal(this.#context, this.#record)
     const facts: LookFacts = {
       ...consumers,
@@ -156,19 +158,12 @@ export class RolloutRun {
     }
   }
 
-  /** Returns true after a step, which outdates the view. */
-  async #followAlarms (view: TrialView, isHeld: boolean): Promise<boolean> {
-    const record = this.#record
-    const tracker = this.#tracker
-    this.#requests.read(record, view)
-    const mayWiden = !isHeld && this.#frozen?.freeze === undefined
-    const trial = this.#requests.nextTrial({ record, view, mayWiden })
-    if (trial === null) return false
-    tracker.hasReachedAll = false
-    const figures = this.#requests.figures(record, trial)
-    await this.#step(transitionOfAlarm(trial, figures, record, tracker.stage.watch))
+  /** The step outdates the view, so the next look follows at once. */
+  async #storeAlarms (trial: Trial): Promise<void> {
+    const figures = this.#requests.figures(this.#record, trial)
+    this.#tracker.hasReachedAll = false
+    await this.#step(transitionOfAlarm(trial, figures, this.#record, this.#tracker.stage.watch))
     this.#lookAgainIn(0)
-    return true
   }
 
   async #storePlaces (trial: Trial): Promise<void> {

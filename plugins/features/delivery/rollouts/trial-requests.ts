@@ -38,7 +38,7 @@ export class TrialRequests {
     this.#budget = budget
   }
 
-  /** Call this with each view, also before the first wave. */
+  /** Call this before the first wave, so that the ledgers know the instances without the change. */
   read (record: ProposalRecord, view: TrialView): void {
     const { database } = this.#context
     if (database.clusterVersion < 6) return
@@ -64,8 +64,9 @@ export class TrialRequests {
       .map((program) => [program, program.ledger.assess(now, termsFor(program.id))]))
   }
 
-  /** Returns the trial after the next step of an alarm, or null. Call this after `read`. */
-  nextTrial (look: RequestLook): Trial | null {
+  /** Reads the counters. Returns the trial after the next step of an alarm, or null. */
+  follow (look: RequestLook): Trial | null {
+    this.read(look.record, look.view)
     const trial = look.record.rollout!.trial!
     const alarms = Object.entries(trial.alarms ?? {})
     if (alarms.some(([, { state }]) => state === 'final')) return null
