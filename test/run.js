@@ -7,7 +7,7 @@ import { parseArgs } from 'node:util'
 import { bundle, importsOf, output, project } from './runner/bundle.js'
 import { costOf, measureUnit } from './runner/cost.js'
 import { reportCoverage } from './runner/coverage.js'
-import { recordDurations, shardsOf, startsEarly } from './runner/durations.js'
+import { inStartOrder, recordDurations, shardsOf } from './runner/durations.js'
 import { excerptOf, failureLines, timingTables } from './runner/report.js'
 import { Results } from './runner/results.js'
 import { runFile } from './runner/run-file.js'
@@ -75,8 +75,7 @@ if (seed !== undefined) console.log(`Seed: ${seed}`)
 
 const finished = []
 await runAll(files.filter(runsAlone), 0)
-const others = files.filter((file) => !runsAlone(file))
-const waiting = [...others.filter(startsEarly), ...others.filter((file) => !startsEarly(file))].values()
+const waiting = inStartOrder(files.filter((file) => !runsAlone(file))).values()
 await Promise.all(Array.from({ length: jobs }, (_, job) => runAll(waiting, job)))
 if (values.coverage) await reportCoverage()
 rmSync(output, { recursive: true })

@@ -49,6 +49,11 @@ test('fails if one step fails', async (t) => {
   }
 })
 
+test('shows the output of the linter, which runs beside other steps', async (t) => {
+  const { stdout } = runWith(t, { failing: 'silent lint' })
+  t.match(stdout, /\nStep lint failed\.\n\+ npm run --silent lint\n.*\nRepeat: npm run --silent lint\n/)
+})
+
 test('warns only if the tests cost more, or the run is near its limit', async (t) => {
   t.notMatch(runWith(t, { cost: Math.round(recordedCost * 1.1), minutes: 33 }).stdout, 'Warning')
   matches(t, runWith(t, { cost: recordedCost * 2 }), { status: 0, stdout: /Warning: the cost of the tests has grown/ })

@@ -8,6 +8,7 @@ const recorded = JSON.parse(readFileSync(path, 'utf8'))
 
 const newFileSeconds = 10
 const longSeconds = 60
+const shortSeconds = 3
 
 const secondsOf = (file) => recorded[file] ?? newFileSeconds
 
@@ -28,9 +29,15 @@ export function shardsOf (files, count) {
   return shards.map((shard) => shard.files.sort())
 }
 
-/** At the end of a run, a long file would leave the other jobs without work. */
-export function startsEarly (file) {
-  return secondsOf(file) >= longSeconds
+/**
+ * Long files start first and short ones last, so that all jobs end together. The others keep their order, because a
+ * complete sort would run the heaviest files at the same time.
+ *
+ * @param {string[]} files
+ */
+export function inStartOrder (files) {
+  const rankOf = (file) => Number(secondsOf(file) < longSeconds) + Number(secondsOf(file) <= shortSeconds)
+  return files.toSorted((a, b) => rankOf(a) - rankOf(b))
 }
 
 /** Keeps the durations of other files, if they still exist. */
