@@ -13,12 +13,13 @@ const folders = {
     'test/delivery/model', 'test/delivery/requests', 'test/delivery/weather',
     'test/formats',
     'test/fuzz', 'test/raft/conformance', 'test/rollouts/transcripts', 'test/runner', 'test/simulation',
-    'test/stalled-clients', 'test/store',
+    'test/store',
   ],
   ecosystem: [
     'clients/java', 'clients/spring', 'test/bench', 'test/broken-connections',
     'test/console', 'test/deploy', 'test/discovery/network',
-    'test/docs/clients', 'test/kubernetes', 'test/proxies', 'test/rollouts/weather', 'test/sick-nodes', 'test/upgrade',
+    'test/docs/clients', 'test/kubernetes', 'test/proxies', 'test/rollouts/weather', 'test/sick-nodes',
+    'test/stalled-clients', 'test/upgrade',
   ],
 }
 
@@ -66,7 +67,7 @@ const dependent = {
   'test/api': ['errors'],
   'test/app': ['main', 'serve'],
   'test/backup': ['existing-file'],
-  'test/delivery': ['run-signals', 'run-wrappers', 'sync-changed-files', 'sync-files'],
+  'test/delivery': ['run-signals', 'sync-changed-files', 'sync-files'],
   'test/proposals': ['lost-lock'],
   'test/raft/log': ['full-disk'],
   'test/release': ['script'],
@@ -74,7 +75,7 @@ const dependent = {
   'test/support': ['requirements'],
   'test/tls': ['curves', 'faults'],
   'test/transfer': ['atomic'],
-  'test/tree': ['export', 'git-units', 'teams-model'],
+  'test/tree': ['export', 'git-units'],
 }
 
 /** Slow files with faults, large data or many processes. */
@@ -86,7 +87,7 @@ const long = {
   ],
   'test/app': ['built-program', 'call', 'plugins'],
   'test/app/commands': [
-    'access', 'checks', 'history', 'lock', 'outages', 'proportion', 'revert', 'rollouts', 'session', 'status',
+    'access', 'checks', 'history', 'proportion', 'revert', 'rollouts', 'session', 'status',
     'synonyms', 'watch', 'watch-gaps', 'watch-signals', 'watch-trimmed',
   ],
   'test/auth': [
@@ -101,16 +102,16 @@ const long = {
     'confirmation', 'consumers', 'messages', 'run-ends', 'run-failures', 'run-ready', 'scripts', 'streams', 'sync',
     'sync-repair', 'trials', 'wait',
   ],
-  'test/discovery': ['broken-provider', 'settings'],
+  'test/discovery': ['settings'],
   'test/extensions': ['cluster'],
-  'test/fairness': ['greedy', 'limits', 'open-files', 'retained'],
+  'test/fairness': ['limits', 'open-files', 'retained'],
   'test/feeds': [
     'concurrent', 'copies', 'cut', 'deleted-tenant', 'history', 'limits', 'many', 'moves', 'progress', 'restore',
     'shutdown', 'stale-node', 'tenant-limits', 'trimmed-tenant',
   ],
   'test/inheritance': ['rings'],
   'test/json': ['patch'],
-  'test/lint': ['cached-cycles', 'imports', 'limits', 'plain-english', 'strict-checks'],
+  'test/lint': ['imports', 'limits', 'plain-english', 'strict-checks'],
   'test/model': ['command'],
   'test/proposals': ['audit', 'commits', 'erasure', 'lifetime', 'notifications', 'renamed-tenants'],
   'test/protection': ['rollouts', 'work'],
@@ -130,33 +131,40 @@ const long = {
   'test/tls': [
     'ca-rotation', 'cluster', 'listeners', 'peers', 'reconnects', 'rotation', 'system-authorities', 'unread-response',
   ],
-  'test/transfer': ['file-options', 'formats', 'other-systems', 'restore-tenant'],
+  'test/transfer': ['file-options', 'formats', 'other-systems'],
   'test/tree': ['apply', 'dropped-fields', 'marks', 'spring'],
   'test/upgrade': ['previous-release'],
-  'test/uploads': ['leader-changes', 'lines'],
+  'test/uploads': ['lines'],
   'test/webhooks': ['restarts', 'webhooks'],
 }
 
 /** Long files for which `.ci/run` has no time. It has shorter tests of their features. */
 const overflow = {
   'clients/contract': [
-    'files', 'learnt-addresses', 'moves', 'no-leader', 'processes', 'random.property', 'replaced-nodes', 'responses',
-    'rolling-restart', 'trial-leases', 'urls',
+    'cluster', 'connections', 'files', 'learnt-addresses', 'leases', 'logs', 'lost-locks', 'moves', 'no-leader',
+    'processes', 'random.property', 'reconnects', 'replaced-nodes', 'responses', 'resync', 'rolling-restart',
+    'trial-leases', 'urls', 'websocket', 'websocket-protocol',
   ],
+  'test/app/commands': ['lock', 'outages'],
   'test/auth/jwt': ['long-commands'],
   'test/backup': ['interruptions'],
-  'test/cluster': ['disks', 'fault-tolerance', 'history-limits', 'many-readers', 'restart', 'second-cluster'],
-  'test/delivery': ['churn', 'cut-off'],
+  'test/cluster': [
+    'disks', 'fault-tolerance', 'history-limits', 'many-readers', 'restart', 'second-cluster', 'webhooks',
+  ],
+  'test/delivery': ['churn', 'cut-off', 'run-wrappers'],
   'test/delivery/weather': ['percentages', 'weather', 'workloads'],
-  'test/discovery': ['joining'],
+  'test/discovery': ['broken-provider', 'joining'],
   'test/expiry': ['faults'],
+  'test/fairness': ['greedy'],
   'test/feeds': ['slow', 'stale-verdict'],
   'test/fuzz': ['inject', 'sockets'],
+  'test/lint': ['cached-cycles'],
   'test/raft': ['cluster-clock'],
   'test/schemas': ['commands'],
   'test/storage': ['change-blocks', 'pending-values'],
-  'test/transfer': ['load'],
-  'test/tree': ['git-model', 'round-trip.property'],
+  'test/transfer': ['load', 'restore-tenant'],
+  'test/tree': ['git-model', 'round-trip.property', 'teams-model'],
+  'test/uploads': ['leader-changes'],
 }
 
 function pathsOf (table) {
