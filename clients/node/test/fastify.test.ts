@@ -51,7 +51,7 @@ t.test('the Fastify plugin reports the requests of the app, without probes and l
   await Promise.all([get('/health?full'), get('/metrics'), get('/', { headers: { 'user-agent': 'kube-probe/1.31' } })])
   await Promise.all([
     ...['/', '/health/records', '/error', '/missing', '/private', '/slow', '/download', '/events'].map((path) => get(path)),
-    t.rejects(get('/hanging', { signal: client.signal })),
+    t.rejects(get('/hanging', { signal: client.signal }), { name: 'AbortError' }),
   ])
   t.strictSame(await reportedCounts(node, 9), { total: 9, failed: 1, refused: 2, slow: 2 })
 })

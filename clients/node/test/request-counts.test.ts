@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import t from 'tap'
+import { matches } from '../../../test/support/matches.ts'
 import { readCounts } from '../src/request-counts.ts'
 
 t.test('completes, rounds and limits the counters', async (t) => {
@@ -18,6 +19,6 @@ t.test('names the cause of an invalid result in a warning', async (t) => {
   for (const [count, cause] of cases) {
     const warned = once(process, 'warning')
     t.equal(readCounts(count as never), undefined)
-    t.match((await warned)[0].message, cause)
+    matches(t, (await warned)[0].message, cause)
   }
 })
