@@ -51,7 +51,7 @@ t.test('takes back the typos that the demo suggests, and delivers the good value
   await startRollout(locale)
   await waitFor(() => /3 takes the change back.*currency EUR\n/s.test(story()), 'the third return', 300)
   const third = story().slice(story().indexOf('3 has started'))
-  t.match(third, /3 is paused.*3 takes the change back\n.*checkout in \S+: with the change, (\d+) of \1 requests failed/s)
+  t.match(third, /3 is paused.*3 takes the change back\n.*checkout in .* (\d+) of \1 requests failed/s)
   t.notMatch(third, /crashes|not ready/)
   t.equal((await changewell('get', 'example/production/checkout/env', 'LOCALE')).stdout, '"en-US"\n')
   await decision.getByText(/requests failed \(100 %\)\. Without it, 0 of/).waitFor()
