@@ -39,6 +39,9 @@ const programWeight = 50
 /** One client can cause a few bad requests in a row, so fewer than these are only a doubt. */
 const badMin = 5
 
+/** Counters stand still between two scrapes, so a shorter time without any is only a doubt. */
+const idleMsMin = 20_000
+
 /** From this evidence on, more requests should decide. */
 export const doubtEvidence = 1
 
@@ -82,7 +85,7 @@ function compare (signal: ShareSignal, all: Sample[], past: Period): Finding | n
 
   const expected = samples.reduce((total, each) => total + expectedOf(each), 0)
   const found = evidenceAbove(expected / own.total, own[signal], own.total)
-  const evidence = own[signal] < badMin ? Math.min(found, secondAlarmEvidence) : found
+  const evidence = own[signal] < badMin ? asDoubt(found) : found
   const without = referenceOf(own, othersOf(samples), past)
   return { signal, evidence, with: countsOf(own), without, worst: samples[0]! }
 }
@@ -108,6 +111,10 @@ function evidenceAbove (usual: number, bad: number, total: number): number {
   return bad * Math.log(bad / total / limit) + ofGood
 }
 
+function asDoubt (evidence: number): number {
+  return Math.min(evidence, secondAlarmEvidence)
+}
+
 function limitOf (usual: number): number {
   return Math.min(factor * usual + margin, (1 + usual) / 2)
 }
@@ -126,7 +133,8 @@ function findIdle (all: Sample[]): Finding | null {
   const expected = samples.reduce((total, each) => total + expectedOf(each), 0)
   if (own.total >= expected / 20) return null
   // Requests come in bursts, so a missing one says less than it would if all were independent.
-  const evidence = expected / 4
+  const found = expected / 4
+  const evidence = samples.every((each) => each.own.ms < idleMsMin) ? asDoubt(found) : found
   const without = countsOf(othersOf(samples))
   return { signal: 'idle', evidence, with: countsOf(own), without, worst: samples[0]! }
 }

@@ -92,7 +92,7 @@ export const forecast = Type.Optional(Type.Object({
     stages: Type.Array(Type.Integer(), { description: 'For each stage, the number of them that have the values during it.' }),
     hasCanary: Type.Boolean({ description: 'False for a program with one instance, which gets the values after the other programs.' }),
     hasProbe: Type.Optional(Type.Boolean({ description: 'False if an instance has no readiness probe, so that only a rejection or an end can fail a stage. Nodes up to 0.4.0 omit this field.' })),
-    hasRequests: Type.Optional(Type.Boolean({ description: 'False if no instance reports request counters, or if the program is in a ring. Failed requests then cannot stop the rollout. Nodes up to 0.5.0 omit this field.' })),
+    hasRequests: Type.Optional(Type.Boolean({ description: 'False if no instance reports request counters, so that failed requests cannot stop the rollout. Nodes up to 0.5.0 omit this field.' })),
     hasSpare,
   }), { description: `The first ${programsListedMax} running programs that the change reaches.` }),
   programCount: integer('Number of all these programs.'),

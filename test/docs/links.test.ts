@@ -66,6 +66,7 @@ test('names only existing error codes', async (t) => {
     'UNSEAL_FAILED', 'DB_PASSWORD', 'SMTP_PASSWORD', 'LDAP_PASSWORD', 'API_TOKEN', 'ECDH_ES_A',
     // The code of a state that a validator refuses, a mark of the auditor's list, and variables in examples.
     'REJECTED', 'UNKNOWN', 'TIME_ZONE', 'OLD_HOST', 'CHAT_WEBHOOK_URL', 'TIMEOUT_MS', 'LOG_LEVEL',
+    'DB_ROLE', 'BLOCKED_AGENTS', 'PROMETHEUS_MULTIPROC_DIR',
   ])
   // Matches words with underscores, and single upper-case words in backquotes such as `DRAINING`.
   const names = /(?<![A-Z_])(?!CHANGEWELL_)[A-Z]+(?:_[A-Z]+)+(?![A-Z_])|(?<=`)[A-Z]{7,}(?=`)/g

@@ -55,6 +55,7 @@ test('counts only the failures of an instance that is starting', async (t) => {
 test('misses requests only if the instance had some, and the others still get theirs', async (t) => {
   const own = { ...nothing, ms: 60_000 }
   t.equal(alarmOf([sample(own)]), 'idle')
+  t.equal(alarmOf([sample({ ...own, ms: 15_000 }, { past: { ...period(0, 1e5), ms: 1e6 } })]), null, 'a slow scrape')
   t.equal(alarmOf([sample(own, { others: nothing })]), null, 'night')
   t.equal(alarmOf([sample(own, { past: { ...nothing, ms: 1e6 }, usualPart: 0 })]), null, 'a standby')
 })
