@@ -5,6 +5,7 @@ import type { Readiness } from '../../../../model/consumer.ts'
 import { isWithin } from '../../../../model/names.ts'
 import type { ProposalContent } from '../../../../model/proposal-record.ts'
 import { watchSecondsOf, type Rollout, type Stage } from '../../../../model/rollout-record.ts'
+import { usualTimes } from '../../../../model/traffic/ledger.ts'
 import {
   partsOf, programsListedMax, type InstanceState, type UntriedCause,
 } from '../../../../model/trial.ts'
@@ -12,7 +13,7 @@ import type { Member } from '../consumers/members.ts'
 import { lacksController } from './absence.ts'
 import { canHaveOutlier } from './outliers.ts'
 import { Outlook } from './outlook.ts'
-import { countSpares, type ReachedProgram } from './programs.ts'
+import { countSpares, countsRequests, type ReachedProgram } from './programs.ts'
 import { cheapProgramsOf, programsOfStage } from './stage-scope.ts'
 import type { TrialView } from './trial-view.ts'
 import {
@@ -128,12 +129,16 @@ function forecastOf (
     let overlapSeconds = 0
     const next = (): Wave | null => nextWave(open, goal, goal === 'rest' && hasPassed)
     for (let wave = next(); wave !== null; wave = next()) {
-      for (const [at, row] of open.entries()) row.picked += wave.counts[at]!
-      const holdSeconds = holdSecondsOf(stages, wave)
+      const { counts, isLong } = wave
+      const awaitsRequests = open.some(({ program, picked }, at) => (
+        picked === 0 && counts[at]! > 0 && countsRequests(program)))
+      for (const [at, row] of open.entries()) row.picked += counts[at]!
+      const requestSeconds = awaitsRequests ? usualTimes.watchMs / 1000 : 0
+      const holdSeconds = Math.max(holdSecondsOf(stages, wave), requestSeconds)
       seconds += holdSeconds
-      overlapSeconds = wave.isLong ? Math.min(holdSeconds, stageSeconds) : holdSeconds
+      overlapSeconds = isLong || awaitsRequests ? Math.min(holdSeconds, stageSeconds) : holdSeconds
     }
-    // The stage follows its last wave at once. Only a long wave can outlast it.
+    // The stage follows its last wave at once. Only a long wave, or requests, can outlast it.
     if (goal !== 'rest') seconds -= overlapSeconds
   }
 
@@ -221,7 +226,7 @@ function triedProgramsOf (rows: Row[], stages: readonly Stage[]): TriedProgram[]
       stages: stages.map((_, at) => sumOf(ownRows, ({ pickedByStage }) => pickedByStage[at]!)),
       hasCanary: hasSpare || ownRows.some(keepsOthers),
       hasProbe: ownRows.every(hasProbes),
-      hasRequests: ownRows.some(({ program }) => program.members.some(({ served }) => served)),
+      hasRequests: ownRows.some(({ program }) => countsRequests(program)),
       hasSpare,
     }
   })

@@ -8,7 +8,7 @@ import { partsOf } from '../../../../model/trial.ts'
 import { isCrash } from '../../../../model/verdict/estimates.ts'
 import { failureMs } from '../../../../model/verdict/states.ts'
 import type { Member } from '../consumers/members.ts'
-import { restartMsMax, type ReachedProgram, type TrialPlace } from './programs.ts'
+import { countsRequests, restartMsMax, type ReachedProgram, type TrialPlace } from './programs.ts'
 
 /** In a large program, some instance always fails later than this for a reason of its own. */
 const soonMs = 300_000
@@ -17,9 +17,9 @@ const soonMs = 300_000
 const toleratingSizeMin = 3
 
 /** Requests can also show a fault that only the last wave has, such as an overload. */
-export function canHaveOutlier ({ members }: ReachedProgram): boolean {
-  if (members.some(({ served }) => served)) return true
-  return members.filter(({ end, probe }) => end === undefined && probe).length >= toleratingSizeMin
+export function canHaveOutlier (program: ReachedProgram): boolean {
+  const probed = program.members.filter(({ end, probe }) => end === undefined && probe)
+  return probed.length >= toleratingSizeMin || countsRequests(program)
 }
 
 /** Returns the places whose processes stay unready, while the other ones are ready. */

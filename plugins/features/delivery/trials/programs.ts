@@ -108,6 +108,10 @@ export function hasReportedCrash ({ end }: Member): boolean {
   return end?.how === 'failed' || end?.reason !== undefined
 }
 
+export function countsRequests ({ members }: ReachedProgram): boolean {
+  return members.some(({ served }) => served !== undefined)
+}
+
 export function countSpares (units: Array<Unit | undefined>): number {
   return units.filter((unit) => unit?.head.isSpare).length
 }
