@@ -29,6 +29,8 @@ jobs:
       - if: github.event_name == 'workflow_dispatch' && github.ref != 'refs/heads/main'
         run: echo 'Run this workflow on the branch main.' >&2; exit 1
       - uses: actions/checkout@v4
+        # The commits of a merged branch can declare intended effects.
+        with: { fetch-depth: 200 }
       # A token of GitHub lasts five minutes. changewell runs this script whenever it needs a new one.
       - run: |
           cat > "$RUNNER_TEMP/token.sh" <<'END'
