@@ -33,6 +33,8 @@ export function describeForecast (
   durationText: (seconds: number) => string, noun: Noun = 'instance'
 ): ForecastText {
   const { programs, seconds } = forecast
+  // Only percentages are judged by their requests.
+  const usesRequests = stages.some(({ percent }) => percent !== undefined)
   const extent = extentOf(forecast).map((part) => `${part}, `).join('')
   const wouldPause = !stages.some(({ percent }, at) => (
     percent !== undefined || programs.some((each) => each.stages[at]! > 0)))
@@ -42,7 +44,7 @@ export function describeForecast (
       : `The rollout ${extent && `${extent}and `}takes about ${durationText(seconds)}.`,
     table: programs.length === 0 ? [] : [['Program', 'Instances', ...stages.map(({ ring }) => ring)], ...rowsOf(forecast, stages)],
     warnings: warningsOf(forecast, noun),
-    notes: [spareNoteOf(forecast), probeNoteOf(forecast), requestsNoteOf(forecast, stages)]
+    notes: [spareNoteOf(forecast), probeNoteOf(forecast, usesRequests), requestsNoteOf(forecast, usesRequests)]
       .filter((note) => note !== undefined),
   }
 }
@@ -106,19 +108,19 @@ function spareNoteOf ({ programs }: Forecast): string | undefined {
   return `${subject} tries the change on one extra instance, and then gets a rolling update: ${namesOf(withSpare)}.`
 }
 
-function probeNoteOf ({ programs }: Forecast): string | undefined {
+function probeNoteOf ({ programs }: Forecast, usesRequests: boolean): string | undefined {
   // A node up to 0.4.0 knows no probes, and omits the field.
   const lacking = programs.filter(({ hasProbe }) => hasProbe === false)
+    .filter(({ hasRequests }) => !(usesRequests && hasRequests))
   if (lacking.length === 0) return undefined
   return `Without a readiness probe, a program can pass a stage while it answers with errors: ${namesOf(lacking)}. ` +
     (lacking.every(({ hasSpare }) => hasSpare) ? 'Add one to its pods.' : 'Add one with "run --ready URL", or in the client library.')
 }
 
-function requestsNoteOf ({ programs }: Forecast, stages: ReadonlyArray<{ percent?: number }>): string | undefined {
-  // Counters would not help in rings. A node up to 0.5.0 omits the field.
-  const hasCanaries = stages.some(({ percent }) => percent !== undefined)
+function requestsNoteOf ({ programs }: Forecast, usesRequests: boolean): string | undefined {
+  // A node up to 0.5.0 omits the field.
   const lacking = programs.filter(({ hasRequests }) => hasRequests === false)
-  if (!hasCanaries || lacking.length === 0) return undefined
+  if (!usesRequests || lacking.length === 0) return undefined
   const way = lacking.every(({ hasSpare }) => hasSpare)
     ? 'the annotation changewell.io/metrics'
     : '"run --metrics-url URL", or the client library'

@@ -81,6 +81,11 @@ t.test('names the programs without a probe in one note', async (t) => {
   ])
 })
 
+t.test('asks for no probe if the requests of a program show its errors', async (t) => {
+  const programs = [{ ...program('a', 2, [1, 1]), hasProbe: false, hasRequests: true }]
+  t.strictSame(linesOf({ programs }).slice(4), [])
+})
+
 t.test('names the programs without request counters, unless the node omits the field', async (t) => {
   const programs = [{ ...program('a\n', 2, [1, 1]), hasRequests: false }, { ...program('b', 2, [1, 1]), hasRequests: true }, program('c', 2, [1, 1])]
   t.strictSame(linesOf({ programs }).slice(6), [
