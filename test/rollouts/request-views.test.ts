@@ -11,7 +11,7 @@ import { waitFor } from '../support/wait-for.ts'
 import { startCounting } from './counting-program.ts'
 import { Fleet } from './fleet.ts'
 
-t.jobs = 3
+t.jobs = 4
 
 const node = await startNode(t)
 const { url } = node
@@ -56,6 +56,15 @@ t.test('explains the pause after an alarm on a terminal', async (t) => {
   const { output } = await runInTerminal(t, put, [], { CHANGEWELL_URL: url })
   t.match(output, /Paused after an alarm\.\s+With the change, .*\s+These are .* web.*\s+Only this/)
   t.comment(output)
+})
+
+t.test('warns a person who finishes a rollout during an alarm', async (t) => {
+  const { tenant, changewell } = await company(t)
+  const id = String(JSON.parse((await changewell('put', `${tenant}/env`, 'MODE', '1', '--json')).stdout).id)
+  await waitFor(async () => (await node.get(`/rollouts/${id}`)).body.state === 'paused', 'the alarm', 120)
+  const { code, stderr } = await changewell('rollouts', 'finish', id)
+  t.equal(code, 0)
+  t.match(stderr, /despite an alarm\. .* rollouts wait \d+\nWith the change, .* were refused/)
 })
 
 t.test('stores an expected effect, and says how many requests have tried it', async (t) => {

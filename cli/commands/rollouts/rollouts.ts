@@ -4,7 +4,7 @@ import { count, shortList } from '../../../lib/amounts.ts'
 import type { ProposalSummary, RolloutDetails, RolloutPage } from '../../../presentation/responses.ts'
 import { exposureText } from '../../../presentation/caught.ts'
 import { resultCountsText, resultText, subjectOf, type ShownResults } from '../../../presentation/program-results.ts'
-import { expectText, trafficSentences } from '../../../presentation/requests.ts'
+import { alarmOf, alarmSentences, expectText, trafficSentences, type Alarm } from '../../../presentation/requests.ts'
 import { authorText } from '../../../presentation/author-text.ts'
 import { commitText, withCommitLink } from '../../../presentation/commit-text.ts'
 import { isInWaves, returningText } from '../../../presentation/rollout-progress.ts'
@@ -72,15 +72,27 @@ Exit codes:
       .addArgument(idArgument('rollout'))
       .option('-m, --message <text>', 'Give the reason')
       .action(async (id: number, { url, json, message }: NodeOptions & { message?: string }) => {
+        const alarm = decision === 'finish' ? await readAlarm(url, id) : undefined
         const rollout = await request<ProposalSummary>(url, 'POST', `/rollouts/${id}/${decision}`, { reason: message })
           .catch(async (error: unknown) => refuseHidden(id, await describeHidden(url, id, error)))
         if (json) printJson(rollout)
         else stdout.write(`rollout ${id}: ${stateText(rollout)}\n`)
+        if (alarm !== undefined && rollout.state === 'applied') warnOfAlarm(alarm, id)
         if (rollout.returning === undefined) return
         stderr.write(`The cluster is ${returningText(rollout.returning)}. To follow this, run: changewell rollouts wait ${id}\n`)
       })
   }
   addDefaultStages(command)
+}
+
+/** A finished rollout forgets its alarm, so call this before. The decision itself reports any error. */
+function readAlarm (url: string, id: number): Promise<Alarm | undefined> {
+  return request<RolloutDetails>(url, 'GET', `/rollouts/${id}`).then(alarmOf, () => undefined)
+}
+
+function warnOfAlarm (alarm: Alarm, id: number): void {
+  printWarning(`the change is stored despite an alarm. For the result, run: changewell rollouts wait ${id}`)
+  for (const sentence of alarmSentences(alarm)) stderr.write(`${escapeLine(sentence)}\n`)
 }
 
 async function list (tenant: string | undefined, { url, json, all }: NodeOptions & { all?: true }): Promise<void> {

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { deletionsText, isDeletion } from '../../../presentation/differences.ts'
-import { expectText } from '../../../presentation/requests.ts'
+import { alarmOf, alarmSentences, expectText } from '../../../presentation/requests.ts'
 import type { ProposalEffects, Submitted } from '../../../presentation/responses.ts'
 import { proposalLimits } from '../../../model/proposal-record.ts'
 import { call } from '../../api/call.ts'
@@ -104,10 +104,16 @@ function Confirmation ({ action, proposal, onChange, onClose }: Omit<Props, 'eff
     location.hash = link([submitted.needsApproval ? 'proposals' : 'rollouts', String(submitted.id)])
   }
   const deletes = (action === 'approve' || action === 'finish') && changes.some(isDeletion)
+  const alarm = action === 'finish' ? alarmOf(proposal) : undefined
   return (
     <FormDialog title={`${label} #${id}`} action={label} onSubmit={action === 'renew' ? renew : decide} onClose={onClose}>
       <p><b>{extentText(proposal)}.</b> {effect}</p>
       {deletes && <Notice kind='warning'><b>This deletes {deletionsText(changes)}.</b></Notice>}
+      {alarm !== undefined && (
+        <Notice kind='warning'>
+          <b>This stores the change despite an alarm.</b> {alarmSentences(alarm).join(' ')}
+        </Notice>
+      )}
       {action === 'renew' && proposal.stages !== undefined && <ExpectChoice initial={proposal.expect} />}
       {action !== 'renew' && (
         <label>
