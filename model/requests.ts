@@ -57,10 +57,12 @@ export interface Alarm extends Comparison {
   afterMs: number
   /** The time after a change in which the requests of an instance do not count. */
   startMs: number
+  /** The worst instance had not been ready with the change. */
+  wasStarting?: true
   /** The instances also had the values of another rollout. */
   isShared?: true
   /** Its instances have not got their requests back with the earlier values. */
-  ignoresIdle?: true
+  movesRequests?: true
 }
 
 /** The number of programs whose figures a rollout shows and stores. */
@@ -76,7 +78,7 @@ const verbs: Record<ShareSignal, [own: string, others: string]> = {
 export function alarmText (signal: Signal, { with: own, without }: Comparison): string {
   const all = countText(own.total, 'request')
   if (signal === 'idle') {
-    return `With the change, instances got ${all}. Without it, they got ${numberText(without.total)}`
+    return `With the change, instances reported ${all}. Without it, they reported ${numberText(without.total)}`
   }
   const [verb, otherVerb] = verbs[signal]
   const percent = percentText(own[signal], own.total)

@@ -1,12 +1,12 @@
-import { shareSignals, type RequestCounts, type Signal } from '../requests.ts'
-import { between, nothing, plus, Window, type Period, type Served } from './counts.ts'
+import { shareSignals, type Signal } from '../requests.ts'
+import { Differences, nothing, plus, Window, type Period, type Served } from './counts.ts'
 import { isAboveUsual, type Sample } from './rule.ts'
 
 /** One process, in one look of the leader. */
 export interface Reading {
   key: string
   reportedAt: number
-  /** Undefined after its end, and while its reports have no counters. */
+  /** Undefined after its end, and if it does not count its requests. */
   served: Served | undefined
   /** It has been given the change. */
   hasChange: boolean
@@ -14,7 +14,11 @@ export interface Reading {
   isConfirmed: boolean
   /** The last time at which it has become ready. */
   readyAt: number
-  /** It had the change at the last alarm. */
+  /** Since when it has had a trial. */
+  trialAt: number | undefined
+  /** It also has the trial of another rollout. */
+  isShared: boolean
+  /** It had the change at an alarm. */
   isSuspect: boolean
 }
 
@@ -39,15 +43,20 @@ export class Account {
   before = new Window(beforeMs)
   /** For each signal, its last report without the change that was worse than its past. */
   readonly roughAt: Partial<Record<Signal, number>> = {}
+  /** Since it got the change, it has also had that of another rollout. */
+  wasShared = false
   #whole = { own: nothing, others: nothing }
   #recent = { own: new Window(recentMs), others: new Window(recentMs) }
   /** The requests of the others since its last counted report. */
   #pending = nothing
-  #last: { counters: RequestCounts, at: number } | undefined
+  readonly #differences = new Differences()
+  /** The time of the last report that it has read. */
+  #readAt: number | undefined
 
   constructor (reading: Reading, now: number) {
     this.reading = reading
-    this.changedAt = this.confirmedAt = now
+    this.changedAt = reading.hasChange ? reading.trialAt ?? now : now
+    this.confirmedAt = now
     this.past = reading.served?.past ?? nothing
   }
 
@@ -55,14 +64,16 @@ export class Account {
   read (reading: Reading, now: number): Period {
     this.#follow(reading, now)
     const { served, reportedAt, hasChange } = reading
-    const last = this.#last
+    const lastAt = this.#readAt
     // A node that the process has left can still have an older report.
-    if (served === undefined || reportedAt <= (last?.at ?? -Infinity)) return nothing
-    this.#last = { counters: served.counters, at: reportedAt }
+    if (served === undefined || reportedAt <= (lastAt ?? -Infinity)) return nothing
+    this.#readAt = reportedAt
     if (!hasChange) this.past = served.past
-    if (last === undefined) return nothing
-    const period = between(last.counters, served.counters, reportedAt - last.at)
-    if (hasChange || !reading.isConfirmed || last.at < this.confirmedAt) return period
+    const ms = reportedAt - (lastAt ?? reportedAt)
+    // A change can break the counters too. That must not look like success.
+    const { counters } = served
+    const period = counters ? this.#differences.next(counters, ms) : { ...nothing, ms }
+    if (hasChange || !reading.isConfirmed || reportedAt - ms < this.confirmedAt) return period
     this.before.add(period)
     for (const signal of shareSignals) {
       if (isAboveUsual(signal, period, this.past)) this.roughAt[signal] = reportedAt
@@ -94,16 +105,18 @@ export class Account {
     return true
   }
 
-  /** @param othersRate the usual requests of the instances without the change, per millisecond */
-  samples (othersRate: number): { whole: Sample, recent: Sample } {
-    const facts = {
-      past: this.past,
-      before: this.before.sum,
-      usualPart: othersRate === 0 ? 0 : this.usualRate / othersRate,
-      isStarting: !this.reading.isConfirmed,
-    }
+  /** @param usualPart see `Sample` */
+  samples (usualPart: number | null): { whole: Sample, recent: Sample } {
+    const isStarting = !this.reading.isConfirmed
+    const facts = { past: this.past, before: this.before.sum, usualPart, isStarting }
     const recent = { own: this.#recent.own.sum, others: this.#recent.others.sum }
     return { whole: { ...facts, ...this.#whole }, recent: { ...facts, ...recent } }
+  }
+
+  /** It runs, but its last report has had no counters. */
+  get lacksCounters (): boolean {
+    const { served } = this.reading
+    return served !== undefined && served.counters === undefined
   }
 
   get usualRate (): number {
@@ -113,6 +126,7 @@ export class Account {
   #follow (reading: Reading, now: number): void {
     const { hasChange, isConfirmed } = this.reading
     this.reading = reading
+    this.wasShared = reading.hasChange && (this.wasShared || reading.isShared)
     if (reading.hasChange === hasChange && reading.isConfirmed === isConfirmed) return
     // The failures of a start say nothing once it has succeeded.
     this.#whole = { own: nothing, others: nothing }

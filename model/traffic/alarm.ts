@@ -5,7 +5,7 @@
 import type { Alarm, Signal } from '../requests.ts'
 import { coldMs, type Account } from './account.ts'
 import { sum } from './counts.ts'
-import { usualTimes, type Assessment, type Terms } from './ledger.ts'
+import { usualTimes, type Terms, type Worse } from './ledger.ts'
 import { alarmEvidence, secondAlarmEvidence, shareOf } from './rule.ts'
 
 /** An alarm after a longer time with the change did not start with it. */
@@ -39,30 +39,44 @@ export interface Return {
   returnedMs: number
 }
 
-/**
- * Returns the state of a program after an alarm.
- *
- * @param earlier its state before
- */
+/** The last alarm of a program. */
+export interface Earlier {
+  alarm: Alarm
+  /** Its instances, as far as they still run. */
+  suspects: Account[]
+}
+
+/** Returns the state of a program after an alarm. */
 export function raise (
-  { finding, afterMs }: Assessment & { result: 'worse' }, earlier: Alarm | undefined,
-  facts: Pick<Alarm, 'picks' | 'at' | 'isShared'>
+  { finding, afterMs, isShared }: Worse, earlier: Earlier | undefined,
+  facts: Pick<Alarm, 'picks' | 'at'>
 ): Alarm {
-  const count = (earlier?.count ?? 0) + 1
-  const isBlamed = earlier?.isBlamed === true && earlier.signal === finding.signal
-  const isFinal = count >= alarmsMax || (isBlamed && afterMs < promptMs)
+  const { signal } = finding
+  const last = earlier?.alarm
+  const count = (last?.count ?? 0) + 1
+  const isConfirmed = earlier !== undefined && confirms(earlier, signal, afterMs)
   return {
     ...facts,
-    state: isFinal ? 'final' : 'returning',
-    signal: finding.signal,
+    state: isConfirmed || count >= alarmsMax ? 'final' : 'returning',
+    signal,
     with: finding.with,
     without: finding.without,
     afterMs: Math.round(afterMs),
     count,
-    isBlamed,
-    startMs: earlier?.startMs ?? usualTimes.startMs,
-    ...earlier?.ignoresIdle && { ignoresIdle: true },
+    isBlamed: last?.signal === signal && last.isBlamed,
+    startMs: last?.startMs ?? usualTimes.startMs,
+    ...(isShared || last?.isShared) && { isShared: true },
+    ...finding.worst.isStarting && { wasStarting: true },
+    ...last?.movesRequests && { movesRequests: true },
   }
+}
+
+/** Returns true if a new alarm needs no further experiment. */
+function confirms (earlier: Earlier, signal: Signal, afterMs: number): boolean {
+  const { alarm } = earlier
+  // Such a program raises this alarm only if none of its instances gets a request.
+  if (signal === 'idle' && alarm.movesRequests) return true
+  return signal === alarm.signal && ((alarm.isBlamed && afterMs < promptMs) || isLasting(earlier))
 }
 
 /** Returns the state after the return of the instances, or null while it is too early to tell. */
@@ -78,19 +92,30 @@ export function conclude (alarm: Alarm, facts: Return): Alarm | null {
     : recoveryOf(alarm, suspects)
   if (!isOver && !(isWell && isClear)) return null
 
-  if (isWell) {
-    if (alarm.isBlamed) return { ...alarm, state: 'final' }
-    // A recovery after a long wait says nothing about a start.
-    const startMs = now > readyAt + 2 * recoveryMs ? alarm.startMs : startMsOf(alarm, suspects)
-    return { ...alarm, state: 'retrying', isBlamed: true, startMs }
+  const isLate = alarm.afterMs >= promptMs
+  if (isWell && now <= readyAt + 2 * recoveryMs) {
+    if (alarm.isBlamed || hasFailedProbe(alarm, suspects)) return { ...alarm, state: 'final' }
+    return { ...alarm, state: 'retrying', isBlamed: true, startMs: startMsOf(alarm, suspects) }
   }
   // A restart can cost an instance its connections or its leadership, whatever its values are.
-  if (alarm.signal === 'idle') return { ...alarm, state: 'dismissed', ignoresIdle: true }
-  // The problem has neither come nor gone with the change.
-  if (alarm.afterMs >= promptMs) return { ...alarm, state: 'dismissed' }
+  if (alarm.signal === 'idle') return { ...alarm, state: 'dismissed', movesRequests: true }
   // The change may do lasting damage, so it must not reach the last healthy instance.
-  if (untouched >= 2) return { ...alarm, state: 'retrying', isBlamed: true }
-  return returnedMs < patienceMs ? null : { ...alarm, state: 'final' }
+  if (!isWell && untouched < 2) return returnedMs < patienceMs ? null : { ...alarm, state: 'final' }
+  // The problem of a late alarm has neither come nor gone with the change.
+  return isLate ? { ...alarm, state: 'dismissed' } : { ...alarm, state: 'retrying', isBlamed: true }
+}
+
+/** A canary was not ready with the change, and has got ready much sooner without it. */
+function hasFailedProbe ({ wasStarting, afterMs }: Alarm, suspects: Account[]): boolean {
+  return wasStarting === true && suspects.length > 0 &&
+    suspects.every(({ changedAt, confirmedAt }) => 2 * (confirmedAt - changedAt) < afterMs)
+}
+
+/** Returns true if one instance should lose the change although the budget has no room. */
+export function isOverdue (facts: Pick<Return, 'suspects' | 'returnedMs'>): boolean {
+  const isRestarting = facts.suspects
+    .some(({ reading }) => !reading.hasChange && !reading.isConfirmed)
+  return facts.returnedMs >= (isRestarting ? restartMs : coldMs)
 }
 
 /**
@@ -98,17 +123,23 @@ export function conclude (alarm: Alarm, facts: Return): Alarm | null {
  * @param stagesMs the time of all stages
  */
 export function termsOf (
-  alarm: Alarm | undefined, expected: readonly Signal[], programs: number, stagesMs: number
+  earlier: Earlier | undefined, ignored: readonly Signal[], programs: number, stagesMs: number
 ): Terms {
-  const ignored = alarm?.ignoresIdle ? [...expected, 'idle' as const] : expected
-  const terms = { ...usualTimes, evidence: alarmEvidence(programs), ignored }
-  if (alarm === undefined) return terms
-  const { startMs, afterMs, state } = alarm
-  if (state !== 'retrying') return { ...terms, startMs }
+  const usual = { ...usualTimes, evidence: alarmEvidence(programs), ignored }
+  if (earlier === undefined) return usual
+  const { startMs, afterMs, state, movesRequests = false } = earlier.alarm
+  const terms = { ...usual, startMs, movesRequests }
   // A pause can have made the first try much longer than its stages.
   const firstMs = Math.min(afterMs, stagesMs + promptMs)
   const watchMs = startMs + firstMs + Math.min(firstMs, extraMsMax)
-  return { evidence: secondAlarmEvidence, ignored, startMs, watchMs }
+  if (state === 'retrying') return { ...terms, watchMs, evidence: secondAlarmEvidence }
+  return isLasting(earlier) ? { ...terms, watchMs } : terms
+}
+
+/** An incident ends by itself. As long as it has not, it can be damage that the change has done. */
+function isLasting ({ alarm, suspects }: Earlier): boolean {
+  const returned = suspects.filter(({ reading }) => !reading.hasChange)
+  return alarm.signal !== 'idle' && returned.length > 0 && !recoveryOf(alarm, returned).isWell
 }
 
 /** The instances are well again if they have less than half the problem of the alarm. */

@@ -1,5 +1,5 @@
 /* Arithmetic on request counters. */
-import type { RequestCounts } from '../requests.ts'
+import { shareSignals, type RequestCounts } from '../requests.ts'
 
 /** The requests of some time. */
 export interface Period extends RequestCounts {
@@ -8,8 +8,8 @@ export interface Period extends RequestCounts {
 
 /** The requests of one process, as its node knows them. */
 export interface Served {
-  /** As in its last report. */
-  counters: RequestCounts
+  /** Undefined if its last report has had none. */
+  counters: RequestCounts | undefined
   /** Its recent requests without any trial. */
   past: Period
 }
@@ -30,15 +30,39 @@ export function sum (periods: Period[]): Period {
   return periods.reduce(plus, nothing)
 }
 
-/** Returns the requests between two reports, or `nothing` if the counters have started again. */
-export function between (earlier: RequestCounts, later: RequestCounts, ms: number): Period {
-  const total = later.total - earlier.total
+/** Turns the counters of one process into the requests between its reports. */
+export class Differences {
+  #last: RequestCounts | undefined
+  /** The counters before a fall. If they return, their old requests must not count again. */
+  #peak: RequestCounts | undefined
+
+  /** Returns `nothing` for the first counters, and after a fall. */
+  next (counters: RequestCounts, ms: number): Period {
+    const last = this.#last
+    this.#last = counters
+    if (last === undefined) return nothing
+    if (!hasRisen(last, counters)) {
+      if (last.total > (this.#peak?.total ?? 0)) this.#peak = last
+      return nothing
+    }
+    const peak = this.#peak
+    if (peak === undefined || !hasRisen(peak, counters)) return between(last, counters, ms)
+    this.#peak = undefined
+    return between(peak, counters, ms)
+  }
+}
+
+function hasRisen (earlier: RequestCounts, later: RequestCounts): boolean {
+  return later.total >= earlier.total && shareSignals.every((each) => later[each] >= earlier[each])
+}
+
+function between (earlier: RequestCounts, later: RequestCounts, ms: number): Period {
   const failed = later.failed - earlier.failed
   const refused = later.refused - earlier.refused
   const slow = later.slow - earlier.slow
-  if (Math.min(total, failed, refused, slow) < 0) return nothing
   // A program can read its counters one after the other, while requests end.
-  return { total: Math.max(total, failed + refused, slow), failed, refused, slow, ms }
+  const total = Math.max(later.total - earlier.total, failed + refused, slow)
+  return { total, failed, refused, slow, ms }
 }
 
 export function countsOf ({ total, failed, refused, slow }: Period): RequestCounts {

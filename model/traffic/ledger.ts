@@ -7,6 +7,8 @@ export interface Terms {
   /** The evidence that an alarm needs. */
   evidence: number
   ignored: readonly Signal[]
+  /** A restart can cost an instance its requests, so only the whole program can be idle. */
+  movesRequests?: boolean
   /** The time after the change that never counts, even if the process does not get ready. */
   startMs: number
   /** The time for which the first instance must have run with the change. */
@@ -17,8 +19,15 @@ export type Assessment =
   | { result: 'good' }
   /** No further instance should get the change yet. */
   | { result: 'unknown', reason: string }
-  /** `afterMs` is the time for which the worst instance has had the change. */
-  | { result: 'worse', finding: Finding, afterMs: number }
+  | { result: 'worse' } & Worse
+
+export interface Worse {
+  finding: Finding
+  /** The time for which the worst instance has had the change. */
+  afterMs: number
+  /** That instance has also had the change of another rollout. */
+  isShared: boolean
+}
 
 /** These times leave three reports that count. */
 export const usualTimes = { startMs: coldMs + 5000, watchMs: coldMs + 20_000 }
@@ -41,21 +50,31 @@ export class Ledger {
   #others = nothing
   /** The first confirmation of the change. Null while no instance has it. */
   #triedAt: number | null = null
+  /** The time since all instances have confirmed it, and their requests in that time. */
+  #complete: { at: number, total: number } | null = null
   #worseSince: number | null = null
   #doubtMs = 0
   #assessedAt = Infinity
 
-  /** The accounts of the processes that had the change at the last alarm, and still report. */
+  /** The accounts of the processes that had the change at an alarm, and still count. */
   get suspects (): Account[] {
     return this.#where(({ isSuspect, served }) => isSuspect && served !== undefined)
+  }
+
+  has (key: string): boolean {
+    return this.#accounts.has(key)
   }
 
   get figures (): Comparison {
     return { with: countsOf(this.#own), without: referenceOf(this.#own, this.#others, this.#past) }
   }
 
-  /** Call this in each look. It forgets the processes without a reading. */
-  read (readings: Reading[], now: number, { startMs }: Pick<Terms, 'startMs'>): void {
+  /**
+   * Call this in each look. It forgets the processes without a reading.
+   *
+   * @param startMs see `Terms`
+   */
+  read (readings: Reading[], now: number, startMs: number): void {
     this.#accounts = new Map(readings.map((reading) => (
       [reading.key, this.#accounts.get(reading.key) ?? new Account(reading, now)])))
     const periods = new Map<Account, Period>()
@@ -67,19 +86,24 @@ export class Ledger {
     const others = sum(this.#control.map((account) => periods.get(account)!))
     const changed = this.#changed
     const counted = changed.filter((each) => each.count(periods.get(each)!, others, startMs))
-    this.#own = plus(this.#own, sum(counted.map((account) => periods.get(account)!)))
+    const own = sum(counted.map((account) => periods.get(account)!))
+    this.#own = plus(this.#own, own)
     if (counted.length > 0) this.#others = plus(this.#others, others)
     // A new process has no past, so that of its predecessors stays.
     const past = sum([...this.#accounts.values()].map((account) => account.past))
     if (past.total >= this.#past.total / 2) this.#past = past
 
     if (changed.some(({ reading }) => reading.isConfirmed)) this.#triedAt ??= now
+    const running = this.#where(({ served }) => served !== undefined)
+    const isComplete = running.every(({ reading }) => reading.hasChange && reading.isConfirmed)
+    if (this.#complete !== null) this.#complete.total += own.total
+    else if (isComplete && running.length > 0) this.#complete = { at: now, total: 0 }
   }
 
   /** Call this when all instances have lost the change. The figures then start again. */
   restart (): void {
     this.#own = this.#others = nothing
-    this.#triedAt = this.#worseSince = null
+    this.#triedAt = this.#complete = this.#worseSince = null
     this.#doubtMs = 0
   }
 
@@ -94,7 +118,8 @@ export class Ledger {
       if (this.#haveOthersReported(this.#worseSince, now)) return { result: 'worse', ...worse }
       return { result: 'unknown', reason: 'its requests look worse' }
     }
-    if (this.#triedAt !== null && now < this.#triedAt + terms.watchMs) {
+    const isFirstYoung = this.#triedAt !== null && now < this.#triedAt + terms.watchMs
+    if (isFirstYoung || (this.#complete !== null && !this.#hasWatchedAll(now))) {
       return { result: 'unknown', reason: 'its requests are still being counted' }
     }
     if (evidence <= doubtEvidence || this.#doubtMs >= doubtMsMax) return { result: 'good' }
@@ -102,17 +127,30 @@ export class Ledger {
     return { result: 'unknown', reason: 'its requests may be worse' }
   }
 
-  #findWorse (now: number, { ignored }: Terms): { finding: Finding, afterMs: number } | null {
+  #findWorse (now: number, { ignored, movesRequests }: Terms): Worse | null {
     const changed = this.#changed
     const othersRate = this.#control.reduce((rate, { usualRate }) => rate + usualRate, 0)
-    const samples = changed.map((account) => account.samples(othersRate))
+    const hasLostAll = this.#hasWatchedAll(now) && this.#complete!.total === 0
+    function usualPartOf ({ usualRate, lacksCounters }: Account): number | null {
+      if (movesRequests) return hasLostAll && !lacksCounters ? null : 0
+      if (lacksCounters) return null
+      return othersRate === 0 ? 0 : usualRate / othersRate
+    }
+
+    const samples = changed.map((account) => account.samples(usualPartOf(account)))
     const finding = strongestOf([
       findWorse(samples.map(({ whole }) => whole), this.#past, ignored),
       findWorse(samples.map(({ recent }) => recent), this.#past, ignored),
     ])
     if (finding === null) return null
     const at = samples.findIndex(({ whole, recent }) => [whole, recent].includes(finding.worst))
-    return { finding, afterMs: now - changed[at]!.changedAt }
+    const { changedAt, wasShared } = changed[at]!
+    return { finding, afterMs: now - changedAt, isShared: wasShared }
+  }
+
+  /** Some faults need all instances, such as an overload. */
+  #hasWatchedAll (now: number): boolean {
+    return this.#complete !== null && now >= this.#complete.at + usualTimes.watchMs
   }
 
   /** An outage of all instances shows first in the report that happens to come first. */
@@ -128,7 +166,7 @@ export class Ledger {
   /** The instances without the change. One that it may have damaged would excuse the next one. */
   get #control (): Account[] {
     const all = this.#where(({ hasChange, isConfirmed, served }) => (
-      !hasChange && isConfirmed && served !== undefined))
+      !hasChange && isConfirmed && served?.counters !== undefined))
     const untouched = all.filter(({ reading }) => !reading.isSuspect)
     return untouched.length > 0 ? untouched : all
   }

@@ -15,8 +15,11 @@ export interface Sample {
   /** Its own requests in the last half hour without the change, and just before it got it. */
   past: Period
   before: Period
-  /** Its usual requests, divided by those of the instances that now lack the change. */
-  usualPart: number
+  /**
+   * Its usual requests, divided by those of the instances that now lack the change. With null, its
+   * past alone says how many it should get.
+   */
+  usualPart: number | null
   /** It has not been ready with the change, so only failures count. */
   isStarting: boolean
 }
@@ -65,7 +68,7 @@ export function findWorse (
   const ready = samples.filter(({ isStarting }) => !isStarting)
   const findings = [
     ...shareSignals.map((signal) => compare(signal, signal === 'failed' ? samples : ready, past)),
-    findIdle(ready),
+    findIdle(ready, past),
   ]
   return strongestOf(findings.filter((each) => each !== null && !ignored.includes(each.signal)))
 }
@@ -125,9 +128,12 @@ export function isAboveUsual (signal: ShareSignal, own: Period, usual: Period): 
 }
 
 /** Finds instances that had requests, and get almost none while the others still get theirs. */
-function findIdle (all: Sample[]): Finding | null {
-  const expectedOf = ({ own, others, past, usualPart }: Sample): number => (
-    Math.min(usualPart * others.total, past.total * own.ms / Math.max(1, past.ms)))
+function findIdle (all: Sample[], programPast: Period): Finding | null {
+  function expectedOf ({ own, others, past, usualPart }: Sample): number {
+    const usual = past.total * own.ms / Math.max(1, past.ms)
+    return usualPart === null ? usual : Math.min(usual, usualPart * others.total)
+  }
+
   const samples = withoutOutliers(all, (each) => expectedOf(each) - each.own.total)
   const own = sum(samples.map((each) => each.own))
   const expected = samples.reduce((total, each) => total + expectedOf(each), 0)
@@ -135,7 +141,7 @@ function findIdle (all: Sample[]): Finding | null {
   // Requests come in bursts, so a missing one says less than it would if all were independent.
   const found = expected / 4
   const evidence = samples.every((each) => each.own.ms < idleMsMin) ? asDoubt(found) : found
-  const without = countsOf(othersOf(samples))
+  const without = referenceOf(own, othersOf(samples), programPast)
   return { signal: 'idle', evidence, with: countsOf(own), without, worst: samples[0]! }
 }
 

@@ -32,17 +32,23 @@ export class Host {
   #isCutByChange = false
 
   constructor (program: Program) {
-    const { site: { cluster, random, rollouts }, name, tenant, isJob } = program
+    const { site: { cluster, random, rollouts }, name, tenant, isJob, identity } = program
     const instance = `${name}-${program.all.length}`
     const tenants = rollouts.pathOf(tenant)
-    const streamKey = processKey(tenants.at(-1)!, null, instance)
+    const streamKey = processKey(tenants.at(-1)!, identity ?? null, instance)
     this.#program = program
     this.#report = { name, instance, tenants, streamKey, inherit: true, revision: 0, intervalSeconds: 5 }
+    if (identity !== undefined) this.#report.identity = identity
     Object.assign(this.#report, isJob ? { job: true } : { readiness: { state: 'starting' } })
     this.link = new Link(cluster, random, {
       report: this.#report, isActive: () => !this.hasEnded, take: (state) => this.#take(state),
     })
     this.link.after(random.below(1000), () => this.#tick())
+  }
+
+  /** The id of the trial that it has been given. */
+  get trial (): string | undefined {
+    return this.#state?.trial
   }
 
   /** The time since it has got its present values. */
@@ -102,7 +108,8 @@ export class Host {
     this.#probe(ageMs >= startMs && harm === undefined && !this.isBroken, ageMs)
     this.#checkLease()
     const requests = this.#program.serve?.(this)
-    if (requests !== undefined) this.#report.requests = requests
+    if (requests === undefined) delete this.#report.requests
+    else this.#report.requests = requests
   }
 
   #suffer (harm: Harm | undefined): void {

@@ -20,13 +20,14 @@ export class Program {
   readonly site: Site
   readonly name: string
   tenant = production
+  identity: string | undefined
   isJob = false
   startMs = 2000
   harm: { kind: Harm, afterMs: number } | undefined
   /** The effect of the earlier values. */
   repairable: Harm | undefined
   /** Serves the requests of one second, and returns the counters of the process. */
-  serve: ((host: Host) => RequestCounts) | undefined
+  serve: ((host: Host) => RequestCounts | undefined) | undefined
   /** Includes those that have ended. */
   readonly all: Host[] = []
   /** The sum of the times for which its processes have been ready with the trial. */

@@ -3,20 +3,8 @@ import { shareSignals } from '../../../model/requests.ts'
 import type { Host } from '../evidence/host.ts'
 import { production, Site, staging } from '../evidence/site.ts'
 import { Workload, type WorkloadStyle } from '../weather/workload.ts'
-import { quiet, Traffic, type TrafficStyle } from './traffic.ts'
-
-/** Returns a site whose program `web` has been serving requests in production for a while. */
-async function siteWith (size: number, style: Partial<TrafficStyle> = {}, seconds = 120) {
-  const site = await Site.open({ stages: [{ ring: '5%', seconds }] })
-  const web = site.program('web', size)
-  const traffic = new Traffic(web, { ...quiet, rate: 3, usual: { failed: 0.002 }, ...style })
-  await site.pass(100)
-  return { site, web, traffic }
-}
-
-const failsWithChange = ({ hasChange }: Host) => ({ failed: hasChange ? 0.3 : 0 })
-const figuresOf = ({ rollouts }: Site) => rollouts.record.rollout!.requests
-const countAlarms = ({ story }: Site) => story.split('tries the change again').length - 1
+import { countAlarms, failsWithChange, figuresOf, siteWith } from './site.ts'
+import { quiet, Traffic } from './traffic.ts'
 
 test('aborts after a second alarm on another instance, and stores the figures', async (t) => {
   for (const signal of shareSignals) {
@@ -90,7 +78,7 @@ test('takes the change from a canary that fails requests and never gets ready', 
     servesUnready: true, effect: ({ hasChange }) => ({ failed: Number(hasChange) }),
   })
   web.harm = { kind: 'unready', afterMs: 0 }
-  t.equal(await site.run(), 'aborted')
+  t.strictSame([await site.run(), web.exposed.size], ['aborted', 1])
   t.match(site.story, /aborted \(web in acme.production: with the change/)
   t.ok(site.rollouts.record.updatedAt - site.rollouts.record.events[0]!.timestamp < 120_000, 'before the ready timeout')
 })
@@ -120,8 +108,8 @@ test('aborts a change whose damage lasts, and spares the last healthy instance',
 })
 
 test('aborts a change that harms only the last instance, or only all together', async (t) => {
-  for (const isOverload of [false, true]) {
-    const { site, web, traffic } = await siteWith(4)
+  for (const [isOverload, stageSeconds] of [[false, 120], [true, 120], [true, 1]] as const) {
+    const { site, web, traffic } = await siteWith(4, {}, stageSeconds)
     const isOverloaded = () => web.running.every(({ hasChange }) => hasChange)
     const isLast = (host: Host) => host.hasChange && host === [...web.exposed][3]
     traffic.style.effect = (host) => ({ failed: (isOverload ? isOverloaded() : isLast(host)) ? 0.5 : 0 })
@@ -136,7 +124,8 @@ test('aborts if the canaries get no more requests', async (t) => {
 
 test('completes although a restart costs an instance its connections for good', async (t) => {
   const { site, web, traffic } = await siteWith(4)
-  traffic.style.effect = (host) => web.exposed.has(host) ? null : {}
+  // The connections stay with the others, until the last of them restarts.
+  traffic.style.effect = (host) => web.exposed.has(host) && web.exposed.size < 4 ? null : {}
   t.strictSame([await site.run(), countAlarms(site)], ['completed', 1])
 })
 

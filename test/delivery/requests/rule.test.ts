@@ -1,6 +1,6 @@
 import { test } from 'tap'
 import { alarmText, percentText } from '../../../model/requests.ts'
-import { between, nothing, Window, type Period } from '../../../model/traffic/counts.ts'
+import { Differences, nothing, Window, type Period } from '../../../model/traffic/counts.ts'
 import { alarmEvidence, findWorse, type Sample } from '../../../model/traffic/rule.ts'
 
 const period = (failed: number, total: number): Period => ({ ...nothing, failed, total, ms: 1000 * total })
@@ -60,9 +60,20 @@ test('misses requests only if the instance had some, and the others still get th
   t.equal(alarmOf([sample(own, { past: { ...nothing, ms: 1e6 }, usualPart: 0 })]), null, 'a standby')
 })
 
-test('counts nothing when a counter falls, and never more failures than requests', async (t) => {
-  t.strictSame(between(period(3, 100), period(0, 200), 5000), nothing)
-  t.strictSame(between(period(3, 100), period(8, 102), 5000), { ...nothing, total: 5, failed: 5, ms: 5000 })
+test('counts no request twice when the counters fall, or fall and return', async (t) => {
+  function totalsOf (...counters: number[]) {
+    const differences = new Differences()
+    return counters.map((total) => differences.next(period(0, total), 5000).total)
+  }
+
+  t.strictSame(totalsOf(100, 110, 3, 13, 23), [0, 10, 0, 10, 10])
+  t.strictSame(totalsOf(100, 110, 0, 0, 140, 150), [0, 10, 0, 0, 30, 10])
+})
+
+test('never counts more failures than requests', async (t) => {
+  const differences = new Differences()
+  differences.next(period(3, 100), 0)
+  t.strictSame(differences.next(period(8, 102), 5000), { ...nothing, total: 5, failed: 5, ms: 5000 })
 })
 
 test('keeps between one and two lengths in a window', async (t) => {

@@ -1,6 +1,7 @@
 import { supportedClusterVersion } from '../../../model/cluster-version.ts'
+import { listResults } from '../../../model/program-result.ts'
 import { isRolling, type Creation, type ProposalRecord } from '../../../model/proposal-record.ts'
-import type { Signal } from '../../../model/requests.ts'
+import type { ProgramRequests, Signal } from '../../../model/requests.ts'
 import { hasStarted, type HealthTarget, type StageRequest } from '../../../model/rollout-record.ts'
 import type { HealthResult } from '../../../model/rollout/health-log.ts'
 import { refusedParts } from '../../../model/trial.ts'
@@ -11,12 +12,15 @@ import type { Report } from '../../../plugins/features/delivery/consumers/report
 import { pickOf, programOf } from '../../../plugins/features/delivery/consumers/sighting.ts'
 import { Tail } from '../../../plugins/feed/tail.ts'
 import type { LeaderContext } from '../../../plugins/features/delivery/proposals/keeper.ts'
+import { finishedRollout } from '../../../plugins/features/delivery/proposals/stages.ts'
+import { finalWrite } from '../../../plugins/features/delivery/proposals/step-writes.ts'
 import { RolloutAlarms } from '../../../plugins/features/delivery/rollouts/alarms.ts'
 import { RolloutDriver } from '../../../plugins/features/delivery/rollouts/driver.ts'
 import { TrialDelivery } from '../../../plugins/features/delivery/trials/delivery.ts'
 import { Effects } from '../../../plugins/features/delivery/trials/effects.ts'
 import { viewOf, type ViewContext } from '../../../plugins/features/delivery/trials/reached.ts'
 import { Database } from '../../../storage/database/database.ts'
+import { readProposalContent } from '../../../storage/read/proposals.ts'
 import { startProposal } from '../../support/database/start-proposal.ts'
 import type { Random } from '../../support/random.ts'
 import { MemoryStore } from '../../support/store/memory-store.ts'
@@ -56,6 +60,7 @@ export class Rollouts implements Feed {
   /** Each function updates one stream. */
   readonly #streams = new Set<(isWrite: boolean) => void>()
   #started = 0
+  #applied: Promise<any> = Promise.resolve()
 
   private constructor (cluster: Cluster, random: Random, database: Database, options: RolloutOptions) {
     const { isInRing = false, observe = ({ propose }) => propose } = options
@@ -158,6 +163,21 @@ export class Rollouts implements Feed {
     if (this.#started === 1) await this.#tick()
   }
 
+  /** Starts a rollout of another key beside the first one. Returns a function that reads its record. */
+  async startOther (stages: StageRequest[]): Promise<() => ProposalRecord> {
+    await this.#apply(await startProposal(this.#database, [{ ...put('new'), key: 'OTHER' }], stages))
+    const id = this.#database.proposals.counters.lastId
+    return () => this.#database.proposals.byId.get(id)!
+  }
+
+  /** Makes the last write at once, like a person. */
+  async finish (requests: ProgramRequests[]): Promise<void> {
+    const { record } = this
+    const content = await readProposalContent(this.#database.store, record.id)
+    const rollout = { ...finishedRollout(this.#database, record.rollout!, listResults([])), requests }
+    await this.#apply(finalWrite(record, content, { state: 'applied', event: { type: 'finished' }, rollout }))
+  }
+
   /** Writes a value without a rollout. Returns a function that judges the write, like `--wait`. */
   async write (value: string): Promise<() => Promise<Verdict>> {
     const since = this.#database.revision
@@ -235,7 +255,12 @@ export class Rollouts implements Feed {
     })
   }
 
-  async #apply (draft: CommandDraft): Promise<Outcome> {
+  /** Two rollouts can write at the same time. */
+  #apply (draft: CommandDraft): Promise<Outcome> {
+    return (this.#applied = this.#applied.then(() => this.#applyNext(draft)))
+  }
+
+  async #applyNext (draft: CommandDraft): Promise<Outcome> {
     const { clock, term } = this.#cluster
     const command = { ...draft, timestamp: Math.floor(clock.now()) } as Command
     const [outcome] = await this.#database.apply([{ index: this.#database.applied.index + 1, term, command }])

@@ -17,7 +17,7 @@ import { TenantSurvey } from './tenant-survey.ts'
 export interface Member extends Process, Pick<Presence, 'pick' | 'sentTrial' | 'trialAt' | 'isOpening' | 'lacksStream'> {
   /** See `processKey`. */
   key: string
-  /** Undefined unless it runs, and its last report has counters. */
+  /** Undefined unless it runs, and has lately reported counters. */
   served?: Served | undefined
   tenantId: number
   trialEndedAt?: number | undefined

@@ -166,7 +166,8 @@ export class Recorder {
       const { key, tenants, reportedAt, report, trail } = sighting
       if (tenant !== 0 && !tenants.includes(tenant)) continue
       const progress: Progress = [key, Math.round(reportedAt), report!.revision, trail ?? []]
-      if (report!.requests !== undefined) progress.push(this.#requests.get(sighting)!.pack())
+      const history = this.#requests.get(sighting)
+      if (history !== undefined) progress.push(history.pack())
       if (isAuthorized()) found.push(progress)
       else this.#end(Object.assign(sighting, { revoked: true }), reportedAt)
     }
@@ -174,11 +175,9 @@ export class Recorder {
   }
 
   #countRequests (sighting: Sighting, { requests, trial }: Report, at: number): void {
-    if (requests === undefined) return
+    if (requests !== undefined && !this.#requests.has(sighting)) this.#requests.set(sighting, new RequestHistory())
     const hasTrial = (trial ?? sighting.trial) !== undefined
-    const history = this.#requests.get(sighting)
-    if (history === undefined) this.#requests.set(sighting, new RequestHistory(requests, at, hasTrial))
-    else history.add(requests, at, hasTrial)
+    if (this.#requests.get(sighting)?.add(requests, at, hasTrial) === false) this.#requests.delete(sighting)
   }
 
   /** A consumer without an id has returned after its goodbye. The earlier run gets a key of its own. */

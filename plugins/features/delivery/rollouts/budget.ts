@@ -73,14 +73,20 @@ export class Budget {
   /**
    * Returns the trial without those places of one program that return now, and reserves their
    * room. Returns null if none does.
+   *
+   * @param isOverdue one place returns even without room
    */
-  fitTakeBack (record: ProposalRecord, view: TrialView, programId: string): Trial | null {
+  fitTakeBack (
+    record: ProposalRecord, view: TrialView, programId: string, isOverdue: boolean
+  ): Trial | null {
     const trial = record.rollout!.trial!
     const running = ({ id, places }: ReachedProgram): Unit[] => places.flatMap(({ unit }) => (
       id === programId && isRunning(unit) ? [unit!] : []))
     this.#reserved.delete(record.id)
     const { waiting } = this.#sort(view, running)
-    const due = trial.places[programId]!.map(currentPickOf).filter((pick) => !waiting.has(pick))
+    const picks = trial.places[programId]!.map(currentPickOf)
+    const fitting = picks.filter((pick) => !waiting.has(pick))
+    const due = fitting.length === 0 && isOverdue ? picks.slice(0, 1) : fitting
     return due.length === 0 ? null : this.#reserve(record, withoutPicks(trial, new Set(due)))
   }
 

@@ -3,17 +3,18 @@ import type { ProgramRequests } from '../../../../model/requests.ts'
 import type { RequestFacts } from '../../../../model/rollout/facts.ts'
 import { usualTimes } from '../../../../model/traffic/ledger.ts'
 import { alarmEvidence } from '../../../../model/traffic/rule.ts'
+import { groupByProgram } from '../../../../model/verdict/programs.ts'
 import type { Member, Members } from '../consumers/members.ts'
 import {
-  alarmProblem, describe, listFigures, ProgramLedgers, type AlarmFigures, type Position,
+  alarmProblem, describe, figuresOf, listFigures, ProgramLedgers, type AlarmFigures, type Position,
 } from './program-ledgers.ts'
 
 /** A trial that has ended this long before the first look has not ended with the last write. */
 const endMs = 60_000
 
 /**
- * Judges the instances that get a change only with the last write, such as the pods of a workload.
- * Their past is the only reference, and there is no second try.
+ * After the last write, judges the instances that have not tried the change, such as the pods of
+ * a workload. Their past is the only reference, and there is no second try.
  */
 export class LastRequests {
   facts: Pick<RequestFacts, 'failure' | 'doubt'> = { failure: null, doubt: null }
@@ -22,16 +23,18 @@ export class LastRequests {
   #startedAt: number | undefined
 
   read (record: ProposalRecord, { members, now }: Members): void {
-    const { requests = [], expect = [] } = record.rollout!
+    const { requests = [], expect = [], results } = record.rollout!
     const tried = new Map(requests.map((each) => [keyOf(each), each.with.total]))
     const startedAt = this.#startedAt ??= now
-    const isNewToChange = ({ sentTrial, trialEndedAt = -Infinity, isSpare }: Member): boolean => (
-      !isSpare && sentTrial === undefined && trialEndedAt < startedAt - endMs)
+    // If a person has finished the rollout, no program counts as tried.
+    const hasTried = ({ sentTrial, trialEndedAt = -Infinity }: Member): boolean => (
+      results?.counts.tried !== 0 && (sentTrial !== undefined || trialEndedAt > startedAt - endMs))
     const { revision } = writeOf(record)!
     const positionOf = (member: Member): Position => (
       { hasChange: true, isConfirmed: member.revision >= revision, isSuspect: false })
-    const readers = members.filter((each) => tried.has(keyOf(each)) && isNewToChange(each))
-    this.#ledgers.read(readers, now, positionOf, () => usualTimes)
+    const readers = members.filter((each) => tried.has(keyOf(each)) && !each.isSpare)
+      .filter((each) => !hasTried(each))
+    this.#ledgers.read(groupByProgram(readers, now), now, positionOf, () => usualTimes.startMs)
 
     const programs = this.#ledgers.all
     const terms = { ...usualTimes, evidence: alarmEvidence(programs.length), ignored: expect }
@@ -51,7 +54,7 @@ export class LastRequests {
 
   /** Returns the stored figures, or those of the watch after an alarm, or without a canary. */
   figures (record: ProposalRecord): ProgramRequests[] | undefined {
-    const watched = this.#ledgers.figures(record, (id) => this.#alarms.get(id)) ?? []
+    const watched = figuresOf(this.#ledgers.all, record, (id) => this.#alarms.get(id)) ?? []
     const all = record.rollout!.requests?.map((stored) => {
       const own = watched.find((each) => keyOf(each) === keyOf(stored))
       const isNews = own?.alarm !== undefined || stored.with.total === 0

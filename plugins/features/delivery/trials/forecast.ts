@@ -130,8 +130,10 @@ function forecastOf (
     const next = (): Wave | null => nextWave(open, goal, goal === 'rest' && hasPassed)
     for (let wave = next(); wave !== null; wave = next()) {
       const { counts, isLong } = wave
-      const awaitsRequests = open.some(({ program, picked }, at) => (
-        picked === 0 && counts[at]! > 0 && countsRequests(program)))
+      const awaitsRequests = open.some(({ program, picked, size }, at) => {
+        const isFirstOrLast = picked === 0 || picked + counts[at]! >= size
+        return isFirstOrLast && counts[at]! > 0 && countsRequests(program)
+      })
       for (const [at, row] of open.entries()) row.picked += counts[at]!
       const requestSeconds = awaitsRequests ? usualTimes.watchMs / 1000 : 0
       const holdSeconds = Math.max(holdSecondsOf(stages, wave), requestSeconds)
