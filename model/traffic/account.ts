@@ -25,6 +25,9 @@ export interface Reading {
 /** Caches and pools are cold for this time after a start or a change. */
 export const coldMs = 15_000
 
+/** The counters in a report can be this old. */
+export const scrapeMs = 3000
+
 /** Earlier requests would hide a fault that starts late, so recent ones also count alone. */
 const recentMs = 45_000
 
@@ -39,8 +42,9 @@ export class Account {
   confirmedAt: number
   /** Stands still while it has the change. */
   past = nothing
-  /** Its last requests without the change. */
+  /** Its last requests without the change, and all since it has lost it. */
   before = new Window(beforeMs)
+  returned = nothing
   /** For each signal, its last report without the change that was worse than its past. */
   readonly roughAt: Partial<Record<Signal, number>> = {}
   /** Since it got the change, it has also had that of another rollout. */
@@ -73,8 +77,10 @@ export class Account {
     // A change can break the counters too. That must not look like success.
     const { counters } = served
     const period = counters ? this.#differences.next(counters, ms) : { ...nothing, ms }
-    if (hasChange || !reading.isConfirmed || reportedAt - ms < this.confirmedAt) return period
+    const isStale = reportedAt - ms < this.confirmedAt + scrapeMs
+    if (hasChange || !reading.isConfirmed || isStale) return period
     this.before.add(period)
+    this.returned = plus(this.returned, period)
     for (const signal of shareSignals) {
       if (isAboveUsual(signal, period, this.past)) this.roughAt[signal] = reportedAt
     }
@@ -134,6 +140,8 @@ export class Account {
     this.confirmedAt = now
     if (reading.hasChange === hasChange) return
     this.changedAt = now
-    if (!reading.hasChange) this.before = new Window(beforeMs)
+    if (reading.hasChange) return
+    this.before = new Window(beforeMs)
+    this.returned = nothing
   }
 }

@@ -4,9 +4,9 @@
  */
 import type { Alarm, Signal } from '../requests.ts'
 import { coldMs, type Account } from './account.ts'
-import { sum } from './counts.ts'
 import { usualTimes, type Terms, type Worse } from './ledger.ts'
-import { alarmEvidence, secondAlarmEvidence, shareOf } from './rule.ts'
+import { isLasting, recoveryOf, roughMsOf } from './recovery.ts'
+import { alarmEvidence, secondAlarmEvidence } from './rule.ts'
 
 /** An alarm after a longer time with the change did not start with it. */
 const promptMs = 180_000
@@ -14,17 +14,11 @@ const promptMs = 180_000
 /** A program that raises this many alarms cannot show that the change is good. */
 const alarmsMax = 4
 
-/** The time in which instances should recover, once they are ready with the earlier values. */
-const recoveryMs = 60_000
-
 /** The time for an instance to get ready. It exceeds the default ready timeout. */
 const restartMs = 180_000
 
 /** The time for which the last healthy instances wait for the recovery of the others. */
-const patienceMs = 1_200_000
-
-/** A recovery is clear if this many bad requests would have come without it. */
-const missedMin = 8
+const patienceMs = 1_800_000
 
 /** A second try takes twice as long as the first, but at most this much longer. */
 const extraMsMax = 300_000
@@ -72,37 +66,37 @@ export function raise (
 }
 
 /** Returns true if a new alarm needs no further experiment. */
-function confirms (earlier: Earlier, signal: Signal, afterMs: number): boolean {
-  const { alarm } = earlier
+function confirms ({ alarm, suspects }: Earlier, signal: Signal, afterMs: number): boolean {
   // Such a program raises this alarm only if none of its instances gets a request.
   if (signal === 'idle' && alarm.movesRequests) return true
-  return signal === alarm.signal && ((alarm.isBlamed && afterMs < promptMs) || isLasting(earlier))
+  if (signal !== alarm.signal) return false
+  return (alarm.isBlamed && afterMs < promptMs) || isLasting(alarm, suspects)
 }
 
-/** Returns the state after the return of the instances, or null while it is too early to tell. */
+/** Returns the state after the return of the instances, or null while it is too early to know. */
 export function conclude (alarm: Alarm, facts: Return): Alarm | null {
   const { suspects, untouched, now, returnedMs } = facts
   const isRestarting = suspects.some(({ reading }) => reading.hasChange || !reading.isConfirmed)
   if (isRestarting && returnedMs < restartMs) return null
-  const readyAt = Math.max(now - returnedMs, ...suspects.map(({ confirmedAt }) => confirmedAt))
-  const isOver = isRestarting || now >= readyAt + recoveryMs
-  // The pod of a spare ends with its trial, so it has nothing to recover from.
-  const { isWell, isClear } = suspects.length === 0
-    ? { isWell: true, isClear: returnedMs >= coldMs }
-    : recoveryOf(alarm, suspects)
-  if (!isOver && !(isWell && isClear)) return null
-
-  const isLate = alarm.afterMs >= promptMs
-  if (isWell && now <= readyAt + 2 * recoveryMs) {
+  const readyMs = Math.min(returnedMs, ...suspects.map(({ confirmedAt }) => now - confirmedAt))
+  const hasRecovered = !isRestarting && recoveryOf(alarm, suspects, readyMs)
+  if (hasRecovered === undefined) return null
+  const startMs = Math.max(alarm.startMs, roughMsOf(alarm, suspects, now))
+  if (hasRecovered) {
     if (alarm.isBlamed || hasFailedProbe(alarm, suspects)) return { ...alarm, state: 'final' }
-    return { ...alarm, state: 'retrying', isBlamed: true, startMs: startMsOf(alarm, suspects) }
+    return { ...alarm, state: 'retrying', isBlamed: true, startMs }
   }
   // A restart can cost an instance its connections or its leadership, whatever its values are.
   if (alarm.signal === 'idle') return { ...alarm, state: 'dismissed', movesRequests: true }
   // The change may do lasting damage, so it must not reach the last healthy instance.
-  if (!isWell && untouched < 2) return returnedMs < patienceMs ? null : { ...alarm, state: 'final' }
+  const canSpare = untouched >= 2
+  if (!canSpare && (isRestarting || isLasting(alarm, suspects))) {
+    return returnedMs < patienceMs ? null : { ...alarm, state: 'final' }
+  }
   // The problem of a late alarm has neither come nor gone with the change.
-  return isLate ? { ...alarm, state: 'dismissed' } : { ...alarm, state: 'retrying', isBlamed: true }
+  if (alarm.afterMs >= promptMs) return { ...alarm, state: 'dismissed' }
+  // On the same instances, the same incident could raise the next alarm.
+  return { ...alarm, state: 'retrying', isBlamed: alarm.isBlamed || canSpare, startMs }
 }
 
 /** A canary was not ready with the change, and has got ready much sooner without it. */
@@ -133,31 +127,6 @@ export function termsOf (
   const firstMs = Math.min(afterMs, stagesMs + promptMs)
   const watchMs = startMs + firstMs + Math.min(firstMs, extraMsMax)
   if (state === 'retrying') return { ...terms, watchMs, evidence: secondAlarmEvidence }
-  return isLasting(earlier) ? { ...terms, watchMs } : terms
-}
-
-/** An incident ends by itself. As long as it has not, it can be damage that the change has done. */
-function isLasting ({ alarm, suspects }: Earlier): boolean {
-  const returned = suspects.filter(({ reading }) => !reading.hasChange)
-  return alarm.signal !== 'idle' && returned.length > 0 && !recoveryOf(alarm, returned).isWell
-}
-
-/** The instances are well again if they have less than half the problem of the alarm. */
-function recoveryOf (alarm: Alarm, suspects: Account[]): { isWell: boolean, isClear: boolean } {
-  const latest = sum(suspects.map(({ before }) => before.sum))
-  const hasTime = latest.ms >= coldMs * suspects.length
-  if (alarm.signal === 'idle') {
-    return { isWell: latest.total > 0, isClear: hasTime && latest.total >= missedMin }
-  }
-  const alarmShare = shareOf(alarm.signal, alarm.with)
-  const middle = (alarmShare + shareOf(alarm.signal, alarm.without)) / 2
-  const isWell = shareOf(alarm.signal, latest) < middle
-  return { isWell, isClear: hasTime && latest.total * alarmShare >= missedMin }
-}
-
-/** A start with the earlier values shows for how long a start is rough with any values. */
-function startMsOf ({ signal }: Alarm, suspects: Account[]): number {
-  const roughMs = suspects.map(({ changedAt, confirmedAt, roughAt }) => (
-    Math.max(confirmedAt, roughAt[signal] ?? -Infinity) - changedAt + coldMs))
-  return Math.round(Math.max(usualTimes.startMs, ...roughMs))
+  // An incident ends by itself. Until it has, it can be damage that the change has done.
+  return isLasting(earlier.alarm, earlier.suspects) ? { ...terms, watchMs } : terms
 }

@@ -1,5 +1,5 @@
 import type { Comparison, Signal } from '../requests.ts'
-import { Account, coldMs, type Reading } from './account.ts'
+import { Account, coldMs, scrapeMs, type Reading } from './account.ts'
 import { countsOf, nothing, plus, sum, type Period } from './counts.ts'
 import { doubtEvidence, findWorse, referenceOf, strongestOf, type Finding } from './rule.ts'
 
@@ -34,9 +34,6 @@ export const usualTimes = { startMs: coldMs + 5000, watchMs: coldMs + 20_000 }
 
 /** The longest time for which an unclear difference holds up a rollout. */
 const doubtMsMax = 180_000
-
-/** The counters in a report can be this old. */
-const scrapeMs = 3000
 
 /** An alarm waits this long for the reports of the other instances. A quiet workload needs it. */
 const othersMsMax = 35_000

@@ -98,7 +98,8 @@ function usualOf (signal: ShareSignal, sample: Sample, programShare: number): nu
   const { others, past, before } = sample
   const ownShare = (past[signal] + programWeight * programShare) / (past.total + programWeight)
   // A short time is mostly noise, so it counts only if the instance was already in trouble.
-  const wasWorse = evidenceAbove(ownShare, before[signal], before.total) > doubtEvidence
+  const wasWorse = before[signal] > 2 &&
+    evidenceAbove(ownShare, before[signal], before.total) > doubtEvidence
   return Math.max(ownShare, shareOf(signal, others), wasWorse ? shareOf(signal, before) : 0)
 }
 

@@ -104,3 +104,12 @@ test('undoes a change that a person finishes during its second try', async (t) =
   await site.rollouts.finish([{ tenant: production, name: 'web', with: nothing, without: nothing }])
   t.equal(await site.end(), 'undone')
 })
+
+test('completes although the machine of the canary breaks while it starts', async (t) => {
+  const { site, web, traffic } = await siteWith(4, { servesUnready: true })
+  await site.start()
+  await site.until(() => web.canary)
+  const broken = Object.assign(web.canary!, { isBroken: true })
+  traffic.style.effect = (host) => ({ failed: Number(host === broken) })
+  t.strictSame([await site.end(), countAlarms(site)], ['completed', 1], site.story)
+})

@@ -9,31 +9,27 @@ import {
   alarmProblem, describe, figuresOf, listFigures, ProgramLedgers, type AlarmFigures, type Position,
 } from './program-ledgers.ts'
 
-/** A trial that has ended this long before the first look has not ended with the last write. */
-const endMs = 60_000
-
 /**
- * After the last write, judges the instances that have not tried the change, such as the pods of
- * a workload. Their past is the only reference, and there is no second try.
+ * After the last write, judges the programs that no request has tried, and the pods of
+ * workloads. Their past is the only reference, and there is no second try.
  */
 export class LastRequests {
   facts: Pick<RequestFacts, 'failure' | 'doubt'> = { failure: null, doubt: null }
   readonly #ledgers = new ProgramLedgers()
   #alarms = new Map<string, AlarmFigures>()
-  #startedAt: number | undefined
 
   read (record: ProposalRecord, { members, now }: Members): void {
     const { requests = [], expect = [], results } = record.rollout!
     const tried = new Map(requests.map((each) => [keyOf(each), each.with.total]))
-    const startedAt = this.#startedAt ??= now
     // If a person has finished the rollout, no program counts as tried.
-    const hasTried = ({ sentTrial, trialEndedAt = -Infinity }: Member): boolean => (
-      results?.counts.tried !== 0 && (sentTrial !== undefined || trialEndedAt > startedAt - endMs))
+    const isUntried = (member: Member): boolean => (
+      member.isWorkload === true || results?.counts.tried === 0 || tried.get(keyOf(member)) === 0)
     const { revision } = writeOf(record)!
     const positionOf = (member: Member): Position => (
       { hasChange: true, isConfirmed: member.revision >= revision, isSuspect: false })
-    const readers = members.filter((each) => tried.has(keyOf(each)) && !each.isSpare)
-      .filter((each) => !hasTried(each))
+    // The verdict knows whether an unready instance was failing before the write.
+    const readers = members.filter((each) => (
+      tried.has(keyOf(each)) && isUntried(each) && !each.isSpare && !each.wasUnwell))
     this.#ledgers.read(groupByProgram(readers, now), now, positionOf, () => usualTimes.startMs)
 
     const programs = this.#ledgers.all
