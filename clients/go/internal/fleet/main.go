@@ -35,7 +35,7 @@ func main() {
 		options.Consumer.Instance = fmt.Sprintf("replica-%08d", at)
 		options.Logger = slog.New(slog.DiscardHandler)
 		if *requests {
-			options.Consumer.Requests = func() (changewell.RequestCounts, bool) {
+			options.Requests = func() (changewell.RequestCounts, bool) {
 				total := 100_000 + time.Since(start).Milliseconds()
 				return changewell.RequestCounts{Total: total, Failed: total / 500, Refused: total / 50, Slow: total / 200}, true
 			}
