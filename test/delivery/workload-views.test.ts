@@ -32,6 +32,7 @@ t.test('plans one extra instance for a workload with a spare, and no canary for 
     ' web in acme/web 1 extra 1 extra',
     'Warning: db in acme/db: untried, because its workload has no canary, and gets only a rolling update.',
     'Note: 1 program tries the change on one extra instance, and then gets a rolling update: web in acme/web.',
+    'Note: No request counters from web in acme/web. To judge canaries by their requests too, use the annotation changewell.io/metrics.',
   ])
 })
 
