@@ -159,8 +159,8 @@ t.test('forecasts the instances of each stage, and those that cannot be tried', 
   const names = (name: string) => ({ tenant: `${fleet.tenant}/${name}`, name })
   t.strictSame(staging.forecast, {
     programs: [
-      { ...names('cron'), instances: 1, stages: [0, 0], hasCanary: false, hasProbe: false, hasSpare: false },
-      { ...names('web'), instances: 10, stages: [1, 3], hasCanary: true, hasProbe: false, hasSpare: false },
+      { ...names('cron'), instances: 1, stages: [0, 0], hasCanary: false, hasProbe: false, hasRequests: false, hasSpare: false },
+      { ...names('web'), instances: 10, stages: [1, 3], hasCanary: true, hasProbe: false, hasRequests: false, hasSpare: false },
     ],
     programCount: 2,
     untried: [{ ...names('legacy'), instances: 2, cause: 'library' }],
