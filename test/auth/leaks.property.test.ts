@@ -149,6 +149,7 @@ class Run {
     }
     // A rollout would write in the background.
     if (isAboutProposal) await this.#send('admin', { method: 'POST', url: `/rollouts/${values.id}/abort`, body: {} })
+    if (route.operation.operationId === 'finishRollout' && response.status < 300) await this.#preventUndo(response.body)
     // After a rename, the roles on the new name count.
     const isReadable = ({ name, id = '' }: Proposal['tenants'][number]): boolean => (
       covers(users[user].read, this.#knowledge.tenants.get(id)?.name ?? name))
@@ -210,6 +211,13 @@ class Run {
     await this.#remember(body.id)
     if (path.endsWith('/resume')) await post('admin', `/rollouts/${body.id}/pause`, {})
     return body.id
+  }
+
+  /** If a consumer rejects a finished rollout, the cluster undoes it in the background, unless a write follows. */
+  async #preventUndo ({ tenants }: { tenants: string[] }): Promise<void> {
+    const changes = tenants.map((tenant) => ({ tenant, collection: 'c', key: 'k', data: this.#secret('value') }))
+    await this.#send('admin', { method: 'POST', url: '/imports', body: { changes } })
+    await this.#catchUp()
   }
 
   /** Returns the fields of a verdict. Consumers in the tenant and in another one reject the write, so it names them. */
